@@ -10,8 +10,8 @@ import type { Machine } from './data-model/machine.ts';
 import { PoolCluster } from './data-model/pool-cluster.ts';
 import { releaseFrom } from './data-model/sequence.ts';
 
-const storage = (durability = 'synchronous', more: object = {}) => ({
-  storage: { data: { durability, failover: 'auto', log: true, ...more } },
+const storage = (durability?: string, more: object = {}) => ({
+  storage: { data: { durability, log: true, ...more } },
 });
 
 /** Its hosts confirm each epoch at once, unless `reports` says otherwise. */
@@ -24,11 +24,11 @@ class Durable extends PoolCluster {
     for (const machine of this.machines) {
       const usual = machine.facts.bind(machine);
       machine.facts = () => {
-        const { log, host, basis } = appsStateOf(machine.schedule)?.apps.shop?.identities?.data ?? {};
+        const { log, host, basis, away } = appsStateOf(machine.schedule)?.apps.shop?.identities?.data ?? {};
         const own = {
-          ...(basis?.won && { won: basis.won }),
+          ...(basis && { sealed: basis.epoch, won: basis.won }),
           ...(host === machine.name && { confirmed: log?.epoch }),
-          ...(log?.host === machine.name && { received: log.epoch }),
+          ...(log?.host === machine.name && { received: log.epoch, unheard: away && log.epoch }),
         };
         return { ...usual(), logs: { 'shop/data': { ...own, ...this.reports.get(machine) } } };
       };
@@ -91,7 +91,68 @@ describe('durability', () => {
   ])('is refused with: %s', async (text, change, volumes) => {
     const cluster = new Durable();
     change(cluster);
-    expect((await cluster.deploy(volumes, storage())).error).toContain(text);
+    expect((await cluster.deploy(volumes, storage('synchronous'))).error).toContain(text);
+  });
+
+  it.each<[string, (cluster: Durable) => unknown, string[], object]>([
+    ['on two hosts', ({ machines }) => machines.pop(), ['data'], storage()],
+    ['with the value off', () => {}, ['data'], storage('off')],
+    ['without a copy', () => {}, ['data'], storage(undefined, { copies: 0 })],
+    ['beside another volume', () => {}, ['data', 'store'], storage()],
+  ])('is not the default %s', async (_, change, volumes, more) => {
+    const cluster = new Durable();
+    change(cluster);
+    expect((await cluster.deploy(volumes, more)).error).toBeUndefined();
+    await cluster.pass(5);
+    expect([cluster.identity.log, cluster.holders().length]).toEqual([undefined, 1]);
+  });
+
+  it('begins with the third host and ends without it, and neither restarts the database', async () => {
+    const cluster = new Durable();
+    const third = cluster.machines.pop()!;
+    await cluster.deploy(['data'], storage());
+    const { instances } = cluster.app!;
+    cluster.machines.push(third);
+    await cluster.synchronous();
+    expect(cluster.identity.lease).toBeUndefined();
+    cluster.machines.pop();
+    await cluster.until(() => cluster.identity.log === undefined);
+    expect(cluster.app!.instances).toEqual(instances);
+  });
+
+  it('fails over after the removal of the lost host, which leaves two', async () => {
+    const { cluster, holder, receiver } = await protectedCluster();
+    cluster.machines.splice(cluster.machines.indexOf(holder), 1);
+    await cluster.until(() => cluster.identity.host === receiver.name);
+    expect(cluster.identity.recovered).toMatchObject({ whole: true });
+    await cluster.until(() => cluster.holders().includes(receiver) && cluster.identity.log === undefined);
+  });
+
+  it.each<[string, object, LogFacts]>([
+    ['while the receiver hears the database', {}, { unheard: undefined }],
+    ['with failover: manual', { manualFailover: true }, {}],
+  ])('does not fail over %s', async (_, more, report) => {
+    const { cluster, holder, receiver } = await protectedCluster(undefined, more);
+    cluster.reports.set(receiver, report);
+    holder.link = 'off';
+    await cluster.pass(25);
+    expect(cluster.identity).toMatchObject({ host: holder.name, log: { state: 'synchronous' } });
+  });
+
+  it('starts after a failover only when a majority has sealed the epoch', async () => {
+    const { cluster, holder, receiver, third } = await protectedCluster();
+    cluster.reports.set(third, { sealed: undefined });
+    holder.link = 'off';
+    holder.reboot();
+    await cluster.pass(15);
+    expect([cluster.identity.host, cluster.identity.basis?.won, cluster.holders()]).toEqual([
+      receiver.name,
+      undefined,
+      [],
+    ]);
+    cluster.reports.clear();
+    await cluster.until(() => cluster.holders().includes(receiver));
+    expect(cluster.identity.unstopped).toBeUndefined();
   });
 
   it.each(['confirmed', 'received'] as const)('is not synchronous while no host reports "%s"', async (fact) => {
@@ -107,7 +168,7 @@ describe('durability', () => {
     expect([cluster.warnings, cluster.schedule]).toEqual([[], before]);
   });
 
-  it('fails over to the receiver, also past a newer copy, and starts only with the lease', async () => {
+  it('fails over to the receiver, also past a newer copy', async () => {
     const { cluster, holder, receiver, third, epoch } = await protectedCluster('synchronous', { copies: 2 });
     await cluster.until(() => cluster.identity.copies?.[third.name] === 'current');
     receiver.link = 'off';
@@ -191,7 +252,7 @@ describe('durability', () => {
   });
 
   it('runs from a restored backup on a host without a pool', async () => {
-    const { cluster, receiver } = await protectedCluster();
+    const { cluster, receiver } = await protectedCluster('synchronous');
     const snapshot = receiver.pool!.of('data').at(-1)!.id;
     const facts = receiver.pool!.facts.bind(receiver.pool);
     receiver.pool!.facts = () => ({ ...facts(), obstacle: 'it has no pool' });
@@ -305,9 +366,7 @@ describe('durability', () => {
   it('ends only when the database has stopped waiting', async () => {
     const { cluster, holder } = await protectedCluster();
     cluster.reports.set(holder, { confirmed: undefined });
-    await cluster.round(
-      cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'next', { storage: { data: { failover: 'auto' } } })),
-    );
+    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'next', storage('off'))));
     await cluster.pass(8);
     expect([cluster.log.state, waitingOf(cluster.app!, ['data'])]).toEqual(['ending', 'never']);
     cluster.reports.clear();

@@ -42,6 +42,26 @@ async function duringCopy() {
   return { shop, change: { release, from: 1, token: 'own' } };
 }
 
+it('the volume of an upgrade keeps the name of its lease between two containers', async () => {
+  const shop = new Shop(3);
+  await shop.deploy(withVersion('17'));
+  const { release } = shop.upload({ ...withVersion('18'), storage: { 'db-18': { failover: 'auto' } } }) as {
+    release: string;
+  };
+  const lease = () => shop.state.apps.shop?.identities['db-18']?.lease;
+  const isolate = (token: string) =>
+    shop.press('run-isolated', { release, process: 'db', host: shop.state.apps.shop?.volumes['db-17'], token });
+  const { container } = (await isolate('first')) as { container: string };
+  await shop.settle();
+  const first = lease();
+  await shop.press('end-run', { container });
+  await shop.settle();
+  expect([first, lease()]).toEqual([expect.any(String), undefined]);
+  await isolate('second');
+  await shop.settle();
+  expect(lease()).toBe(first);
+});
+
 describe('a stop with a token', () => {
   it('ends with a switch, which runs no prepare and never two servers on a volume', async () => {
     const { shop, change } = await duringCopy();

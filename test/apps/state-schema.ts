@@ -473,12 +473,14 @@ const volume = record<VolumeState>({
   stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, cause: reason, at: number })),
   recovered: optional(record<At<VolumeState, 'recovered'>>({ from: text, up_to: number, at: number, whole: flag })),
   lease: optional(text),
+  unused_lease: optional(text),
   log: optional(
     record<At<VolumeState, 'log'>>({
       epoch: number,
       host: optional(text),
       state: oneOf('unprotected', 'synchronous', 'ending'),
       since: number,
+      manual: flag,
       strict: flag,
       waiting: flag,
       lax: flag,

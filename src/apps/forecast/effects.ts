@@ -1,14 +1,16 @@
 // Compares the state before and after the loss or the drain of a host.
+
 import type { HostFacts } from '../model/host-facts.ts';
 import {
   type AppState,
   type AppsState,
   appsOf,
   type InstanceState,
+  identityOf,
   specOf,
-  storageOf,
   volumesOf,
 } from '../model/state.ts';
+import { failsOver } from '../storage/model/durability-view.ts';
 import type { CopyForecast, ProcessForecast, Scenario, VolumeForecast } from './api.ts';
 import { isSameInstance } from './obedient-host.ts';
 
@@ -17,7 +19,7 @@ export interface Comparison extends Scenario {
   readonly after: AppsState;
   /** False: `after` is `before`, because no scheduler runs. */
   readonly hasLeader: boolean;
-  /** False: the programs with `failover: auto` stop on all hosts. */
+  /** False: the programs whose volumes fail over may stop on all hosts. */
   readonly hasLeases: boolean;
 }
 
@@ -40,7 +42,7 @@ function processEffect(comparison: Comparison, app: AppState, process: string): 
   const later = after.apps[app.name] ?? app;
   const old = instancesOf(app, process);
   const volumes = old.flatMap(([, each]) => volumesOf(app, each));
-  const lacksLease = !hasLeases && volumes.some((name) => storageOf(app, name)?.failover !== undefined);
+  const lacksLease = !hasLeases && volumes.some((name) => failsOver(identityOf(app, name) ?? {}));
   const left = instancesOf(later, process).filter(
     ([, each]) => !lacksLease && (event === 'drain' || each.host !== host),
   );

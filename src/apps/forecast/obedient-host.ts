@@ -1,6 +1,8 @@
 // What a host reports after it has carried out a schedule without any fault.
+
 import { type JsonObject, objectOf } from '../../base/json.ts';
 import type { VolumeCopy } from '../../lithos/volumes/record.ts';
+import type { LogFacts } from '../model/durability.ts';
 import type { AppFacts, InstanceFacts, StoredFacts } from '../model/host-facts.ts';
 import { type AppState, type AppsState, appsOf, type InstanceState, volumesOf } from '../model/state.ts';
 
@@ -36,12 +38,15 @@ export function obeyed(host: string, facts: AppFacts, applied: Applied): AppFact
     volumes[key] = used.has(key) ? { ...copy, busy: true } : copy;
   const stored: Record<string, StoredFacts> = { ...facts.keeper?.volumes };
   const leases: Record<string, true> = {};
+  const logs: Record<string, LogFacts> = { ...facts.logs };
   for (const app of Object.values(state.apps)) {
     for (const [name, identity] of Object.entries(app.identities)) {
       const [key, { id, generation, claim, pending, lease, moving, inspection }] = [`${app.name}/${name}`, identity];
       const report = (more: Partial<StoredFacts>): void => {
         stored[key] = { snapshots: '', ...stored[key], ...more };
       };
+      const { log, basis, away } = identity;
+      if (log) logs[key] = { ...logs[key], unheard: away && log.epoch, sealed: basis?.epoch, won: basis?.won };
       if (inspection && stored[key]) report({ inspected: inspection.token });
       if (moving?.from === host && moving.phase !== 'promote')
         report({ sent: { token: moving.token, phase: moving.phase, snapshot: 'forecast', used: volumes[key]?.used } });
@@ -60,6 +65,7 @@ export function obeyed(host: string, facts: AppFacts, applied: Applied): AppFact
     volumes: facts.volumes && volumes,
     keeper: facts.keeper && { ...facts.keeper, volumes: stored },
     leases,
+    logs,
   };
 }
 

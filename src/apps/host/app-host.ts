@@ -14,11 +14,11 @@ import type { AppState, AppsState } from '../model/state.ts';
 import type { Router } from '../router/api.ts';
 import { proxiesText } from '../router/proxies.ts';
 import { HostVolumes } from '../storage/claims.ts';
-import type { LogStart } from '../storage/log-start.ts';
 import { appliedAfter } from './applied.ts';
 import { hostArchitectures } from './architecture.ts';
 import { Cleaner, type CleanerOptions } from './cleaner.ts';
 import { dueConfirmation } from './confirmation.ts';
+import type { DatabaseHooks } from './containers.ts';
 import { hasForgottenRun } from './containers.ts';
 import { affectedImages, withDamage } from './damaged-images.ts';
 import { DataWatch } from './data-watch.ts';
@@ -35,7 +35,7 @@ import type { Witness } from './silence/witness.ts';
 import { tunnelFacts } from './tunnel.ts';
 import { WatchedRequests } from './watched-requests.ts';
 
-export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
+export interface AppHostOptions extends DatabaseHooks, CleanerOptions, MeasurementOptions {
   readonly peers: Pick<Peers, 'self' | 'members'>;
   readonly verwalter: Pick<Verwalter, 'schedule' | 'status'>;
   /** Whether a change of a container causes a pass. */
@@ -47,7 +47,6 @@ export interface AppHostOptions extends CleanerOptions, MeasurementOptions {
   readonly isCleared: () => boolean;
   /** Whether the copies have accepted the volumes of this host since its boot. */
   readonly mayStart: (state: AppsState) => boolean;
-  readonly startLog: LogStart;
   readonly sync: () => SyncView;
   readonly witness: Pick<Witness, 'absences' | 'observations'>;
 }
@@ -75,7 +74,7 @@ export class AppHost {
   constructor(options: AppHostOptions) {
     this.#options = options;
     this.#schedule = new LocalSchedule(options.peers);
-    this.#instances = new Instances(options.tree, options.onChange, options.startLog);
+    this.#instances = new Instances(options.tree, options.onChange, options);
     this.#measurements = new Measurements(options);
     this.#feedback = new Feedback(options.router);
     this.#cleaner = new Cleaner(options);

@@ -91,6 +91,13 @@ function byName({ containers }: TreeStatus): ReadonlyMap<string, ContainerStatus
   return new Map(containers.map((container) => [container.name, container]));
 }
 
+/** What storage adds to the checks of databases. */
+export interface DatabaseHooks {
+  readonly startLog: LogStart;
+  /** Whether the server of `APP/VOLUME` may have been replaced, and must get no clients. */
+  readonly isFenced: (volume: string) => boolean;
+}
+
 /** Gives the tree the door table and the results of the checks. Returns its status after that. */
 export async function tendDoors(
   tree: Pick<TreeClient, 'status' | 'putDoors' | 'putChecks' | 'exec' | 'logCheck'>,
@@ -98,7 +105,7 @@ export async function tendDoors(
   sender: VerdictSender,
   locals: readonly LocalInstance[],
   table: DoorTable | null,
-  startLog: LogStart,
+  { startLog, isFenced }: DatabaseHooks,
 ): Promise<TreeStatus> {
   const status = await tree.status();
   if (table === null || status.doors === undefined) return status;
@@ -114,10 +121,11 @@ export async function tendDoors(
       );
   }
   checker.watch(targets);
-  const verdicts = locals.flatMap(({ container, instance }) => {
+  const verdicts = locals.flatMap(({ app, container, instance, process }) => {
     const [target, result] = [targets.get(container), checker.result(container)];
+    const isShut = process?.database !== undefined && process.volumes.some((name) => isFenced(`${app.name}/${name}`));
     return target?.probe && result
-      ? [[container, { pid: target.pid, ok: isAdmitted(result, instance.shut !== undefined) }] as const]
+      ? [[container, { pid: target.pid, ok: !isShut && isAdmitted(result, instance.shut !== undefined) }] as const]
       : [];
   });
   const isNew = status.doors.version !== table.version;

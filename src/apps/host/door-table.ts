@@ -2,7 +2,15 @@ import { isIPv4 } from 'node:net';
 import { hashText } from '../../base/canonical-json.ts';
 import type { Door, DoorTable, NamedProcess, Publication } from '../../lithos/doors/api.ts';
 import { sandboxOf } from '../model/names.ts';
-import { type AppState, type AppsState, appsOf, containerName, type InstanceState } from '../model/state.ts';
+import {
+  type AppState,
+  type AppsState,
+  appsOf,
+  containerName,
+  type InstanceState,
+  identityOf,
+  specOf,
+} from '../model/state.ts';
 import { isClosed, wayTo } from '../model/ways.ts';
 import { type ByApp, keptByApp } from './by-app.ts';
 import { type NameTableInput, namedProcesses, publications } from './name-table.ts';
@@ -60,6 +68,12 @@ export function doorTable(
     });
     return all === undefined ? {} : { sampled: all };
   }
+  function former(app: AppState, process: string): Pick<Door, 'former'> {
+    const [volume = ''] = specOf(app, app.release)?.processes[process]?.volumes ?? [];
+    const { recovered: { from = '' } = {}, host } = identityOf(app, volume) ?? {};
+    const address = from === host ? undefined : others.get(from)?.address;
+    return address === undefined ? {} : { former: [address] };
+  }
   function doorsOf(app: AppState): readonly Door[] {
     return Object.entries(app.doors).map(([name, port]): Door => {
       const behind = serving(app, name, dead, (each) => each.port);
@@ -71,6 +85,7 @@ export function doorTable(
         ...members(app, name),
         ...sampled(app, port),
         ...doorSleep(app, name, behind),
+        ...former(app, name),
       };
     });
   }

@@ -6,9 +6,8 @@ import type { OwnMetric } from '../../native/scanner.ts';
 import type { InstanceFacts } from '../model/host-facts.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import type { AppsState } from '../model/state.ts';
-import type { LogStart } from '../storage/log-start.ts';
 import { Checker } from './checker.ts';
-import { checkMetrics, containerFacts, type LocalInstance, tendDoors } from './containers.ts';
+import { checkMetrics, containerFacts, type DatabaseHooks, type LocalInstance, tendDoors } from './containers.ts';
 import { readinessChanges, withPorts } from './port-facts.ts';
 import { routineProbe } from './routine-probe.ts';
 import { VerdictSender } from './verdict-sender.ts';
@@ -29,18 +28,18 @@ export function knowsInstances(state: AppsState | null, containers: readonly { r
 export class Instances {
   readonly #tree: () => TreeClient;
   readonly #checker: Checker;
-  readonly #startLog: LogStart;
+  readonly #databases: DatabaseHooks;
   readonly #sender = new VerdictSender();
 
-  constructor(tree: () => TreeClient, onChange: () => void, startLog: LogStart) {
-    this.#startLog = startLog;
+  constructor(tree: () => TreeClient, onChange: () => void, databases: DatabaseHooks) {
+    this.#databases = databases;
     this.#tree = tree;
     this.#checker = new Checker(routineProbe(tcpExchanges()), onChange);
   }
 
   async tendDoors(locals: readonly LocalInstance[], table: DoorTable | null): Promise<TreeAnswer> {
     try {
-      const status = await tendDoors(this.#tree(), this.#checker, this.#sender, locals, table, this.#startLog);
+      const status = await tendDoors(this.#tree(), this.#checker, this.#sender, locals, table, this.#databases);
       const hasPattern = status.patterns?.includes(sandboxOf(''));
       return {
         status,

@@ -1,4 +1,4 @@
-// What the scheduler stores about a volume with `durability`. docs/internals/replication.md has the protocol.
+// What the scheduler stores about a volume with synchronous commits. docs/internals/replication.md has the protocol.
 
 /**
  * Why an epoch has ended.
@@ -27,16 +27,18 @@ export interface LogState {
   /**
    * - `unprotected`: the receiver may lack commits.
    * - `synchronous`: it has all of them, unless a majority has released the epoch.
-   * - `ending`: the release has no `durability` any more, and the database may still wait.
+   * - `ending`: commits are to be asynchronous, and the database may still wait.
    */
   readonly state: 'unprotected' | 'synchronous' | 'ending';
   /** When it has entered the state. */
   readonly since: number;
   /** Commits wait while there is no receiver. */
   readonly strict?: true;
+  /** The receiver takes over only at the operator's command. */
+  readonly manual?: true;
   /** With `strict`: the receiver does not answer. */
   readonly waiting?: true;
-  /** A setting of the server lets commits return without a durable log. */
+  /** A setting of the server lets commits return without a durable log, or names a standby of the user. */
   readonly lax?: true;
   /** The number of hosts when the holder was last heard. A failover must hear more than half of them. */
   readonly voters?: number;
@@ -55,12 +57,12 @@ export interface LogReplay {
   readonly epoch?: number;
 }
 
-/** A failover needs a majority for its first lease. No host that has released the epoch votes for that. */
+/** A failover needs a majority that seals the epoch. No host that has released it does that. */
 export interface LogBasis {
   readonly epoch: number;
   /** That of the copy and the log. */
   readonly generation: number;
-  /** It has the lease, and cannot be taken back. The database starts when a majority knows this stamp of the app. */
+  /** A majority has sealed the epoch, so it cannot be taken back. The database starts when a majority knows this stamp of the app. */
   readonly won?: number;
   /** The epoch of the leader that has made the stamp. */
   readonly term?: number;
@@ -73,6 +75,8 @@ export interface LogBasis {
 export interface LogFacts {
   /** It has voted that the holder need not wait for this epoch or an earlier one. */
   readonly released?: number | undefined;
+  /** It has voted for the failover that its schedule has. */
+  readonly sealed?: number | undefined;
   /** Of the holder: commits wait for the receiver, which has all earlier ones. For `ending`: they wait for nobody. */
   readonly confirmed?: number | undefined;
   /** Of the holder: the receiver does not answer. */
@@ -83,5 +87,7 @@ export interface LogFacts {
   readonly won?: number | undefined;
   /** Of the receiver: its copy and its log together are the database. */
   readonly received?: number | undefined;
+  /** Of the receiver: the database has not answered it for several seconds. */
+  readonly unheard?: number | undefined;
   readonly failed?: { readonly epoch: number; readonly why: ReceptionFailure } | undefined;
 }

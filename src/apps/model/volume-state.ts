@@ -36,6 +36,7 @@
 // | away      | its host returns                                    | as before                    | volumes.lua   |
 // |           | `move` to a host that has received a copy           | promoting                    | move.lua      |
 // |           | `failover: auto` finds a current copy               | promoting                    | failover.lua  |
+// |           | the receiver of its log has all commits             | promoting                    | failover.lua  |
 // |           | `volume remove`, after its host has left            | none                         | naming.lua    |
 // | copying   | the target has the data and the images              | stopping                     | transfer.lua  |
 // |           | the move fails or is cancelled                      | ready, lost or away          | transfer.lua  |
@@ -157,7 +158,9 @@ export interface VolumeState extends VolumeIdentity {
   readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number; readonly whole?: true };
   /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */
   readonly lease?: string;
-  /** With `durability`. */
+  /** The name of its last lease, as between the steps of a database upgrade. One with another name would wait for its end. */
+  readonly unused_lease?: string;
+  /** With synchronous commits. */
   readonly log?: LogState;
   /** For the claim `promote`. */
   readonly replay?: LogReplay;

@@ -105,6 +105,8 @@ export interface Door {
    * is no fault. `suspended`: none may sleep now, so the tree aborts the attempts that get no answer.
    */
   readonly sleep?: 'allowed' | 'suspended';
+  /** The addresses of a host that has lost the volume of the process. Connections through this door to there are aborted. */
+  readonly former?: readonly string[];
 }
 
 export interface Member {

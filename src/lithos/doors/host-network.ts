@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import type { Addr } from '../../base/address.ts';
 import { isLoopback } from '../../base/address.ts';
 import { forgetUdpFlows, translatedPeer, type UdpFlow, wasRedirected } from '../netlink/conntrack.ts';
 import { ensureBridge, removeLink } from '../netlink/links.ts';
@@ -22,7 +23,7 @@ export interface HostNetwork extends NftTable {
    * Aborts the connections that doors and names have led to these hosts, from this host and from `containers`. A client that
    * waits for an answer sends no packet that the filter could refuse.
    */
-  abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
+  abortConnections(isGone: (target: Addr) => boolean, containers: readonly Netlink[]): void;
   /** Lets the current rules decide again on the UDP flows whose target is no longer valid. */
   redirectFlows(before: UdpTargets, after: UdpTargets): void;
   /** The same for any flows. */
@@ -57,12 +58,12 @@ export function openHostNetwork(): HostNetwork {
   const table = nftTable(netfilter, 'lithos');
   return {
     ...table,
-    abortConnections: (hosts, containers) =>
+    abortConnections: (isGone, containers) =>
       withNetlink('sockets', (own) => {
         for (const network of [own, ...containers]) {
           for (const socket of tcpSockets(network, 'connected')) {
             const target = contains(containerNetwork, socket.peer.host) ? translatedPeer(netfilter, socket) : null;
-            if (target !== null && hosts.has(target)) abortSocket(network, socket);
+            if (target !== null && isGone(target)) abortSocket(network, socket);
           }
         }
       }),
@@ -90,7 +91,7 @@ export function openHostNetwork(): HostNetwork {
               ({ port }) => port === socket.peer.port && contains(routerNetwork, socket.peer.host),
             );
             const target = here.length === 0 ? null : translatedPeer(netfilter, socket);
-            if (here.some(({ host }) => host === target)) abortSocket(own, socket);
+            if (here.some(({ host }) => host === target?.host)) abortSocket(own, socket);
           }
         }),
       hasClients: (container) =>

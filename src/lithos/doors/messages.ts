@@ -35,6 +35,7 @@ const door = v.object({
   remote,
   members: v.optional(members),
   sampled: v.optional(members),
+  former: v.optional(hosts),
   sleep: v.fallback(v.optional(v.picklist(['allowed', 'suspended'])), undefined),
 });
 

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Addr } from '../../base/address.ts';
 import { joinAddr } from '../../base/address.ts';
 import type { DesiredInstance } from '../instance/desired.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
@@ -197,11 +198,13 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     },
     putDoors(table) {
       if (!isEnabled) throw new BadRequest('no sandbox has a door-network');
-      const { gone, abandoned } = filter.setTable(table);
+      const { gone, abandoned, superseded } = filter.setTable(table);
       filter.writeOrThrow();
       forBoot.keep(table);
       const containers = programs.all().map(({ sockets }) => sockets);
-      if (gone.size > 0) attempt(() => filter.abortConnections(gone, containers));
+      const isGone = ({ host, port }: Addr): boolean =>
+        gone.has(host) || superseded.some((way) => way.host === host && way.port === port);
+      if (gone.size + superseded.length > 0) attempt(() => filter.abortConnections(isGone, containers));
       if (abandoned.length > 0) attempt(() => filter.sleepSupport()?.abortAttempts(abandoned));
     },
     putChecks(verdicts) {

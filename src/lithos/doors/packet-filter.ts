@@ -7,7 +7,6 @@ import { currentUpstreams } from '../dns/upstreams.ts';
 import { type Upstreams, zonesOf } from '../dns/zones.ts';
 import type { TreeLog } from '../logs/tree-log.ts';
 import type { Count } from '../netlink/nft-table.ts';
-import type { Netlink } from '../netlink/socket.ts';
 import { isTestDoorTaken, testDoor } from '../paths/api.ts';
 import { guestLease, guestLinks } from '../paths/guests.ts';
 import type { Broken } from '../paths/reach.ts';
@@ -26,7 +25,7 @@ import { reuseByRounds } from './reuse.ts';
 import { liveHosts, routesOf, type UdpTargets, udpTargets } from './routes.ts';
 import { refusedSet, rulesetOf } from './ruleset.ts';
 import { saveDoors } from './saved.ts';
-import { abandonedWays, type DoorWay, stalledWatch } from './stalled.ts';
+import { abandonedWays, type DoorWay, stalledWatch, supersededWays } from './stalled.ts';
 import type { SavedDoors } from './stored.ts';
 
 export interface PacketFilterOptions {
@@ -46,14 +45,18 @@ export interface PacketFilter {
   write(): void;
   writeOrThrow(): void;
   /** `gone` are the hosts that were live in the previous table, but are not in this one. */
-  setTable(table: DoorTable): { readonly gone: ReadonlySet<string>; readonly abandoned: readonly DoorWay[] };
+  setTable(table: DoorTable): {
+    readonly gone: ReadonlySet<string>;
+    readonly abandoned: readonly DoorWay[];
+    readonly superseded: readonly DoorWay[];
+  };
   allow(ports: LoadedPorts): void;
   /** Takes the results of the path tests, and writes the rules. */
   avoid(found: Partial<Broken>): void;
   unreachable(): readonly string[];
   /** The names that a container can use. */
   namesOf(container: string): readonly HostsEntry[];
-  abortConnections(hosts: ReadonlySet<string>, containers: readonly Netlink[]): void;
+  abortConnections: HostNetwork['abortConnections'];
   /** Notices what others have changed, such as a reload of the firewall that has removed all tables. */
   inspect(): void;
   /** The refused connections of a container at the last `inspect`, the most frequent first. */
@@ -221,8 +224,9 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
       for (const each of liveHosts(next)) gone.delete(each);
       if (!isDeepStrictEqual([table?.hosts, table?.tunnel], [next.hosts, next.tunnel])) measureAtMs = 0;
       const abandoned = abandonedWays(table?.doors ?? [], next.doors);
+      const superseded = supersededWays(table?.doors ?? [], next.doors);
       table = next;
-      return { gone, abandoned };
+      return { gone, abandoned, superseded };
     },
     allow(ports) {
       const before = allowed;
@@ -237,7 +241,7 @@ export function packetFilter({ file, saved, tunnel, leases, log }: PacketFilterO
     },
     unreachable: () => broken.hosts,
     namesOf: (container) => names.get(container) ?? [],
-    abortConnections: (hosts, containers) => host?.abortConnections(hosts, containers),
+    abortConnections: (isGone, containers) => host?.abortConnections(isGone, containers),
     inspect() {
       if (host === null || status.problem !== null) return;
       followRoutes();

@@ -39,6 +39,15 @@ export function abandonedWays(before: readonly Door[], after: readonly Door[]): 
   });
 }
 
+/** The kernel of a host that hangs keeps its connections open, so their clients would wait forever. */
+export function supersededWays(before: readonly Door[], after: readonly Door[]): readonly DoorWay[] {
+  return after.flatMap(({ port, former = [] }) =>
+    former.flatMap((host) =>
+      before.some((door) => door.port === port && door.former?.includes(host)) ? [] : { port, host },
+    ),
+  );
+}
+
 function abortStalled(doors: readonly Door[]): void {
   const sleeps = new Map(doors.map(({ port, sleep }) => [port, sleep]));
   const source = doors.some(({ sleep }) => sleep === 'suspended') ? undefined : repeatableSource;

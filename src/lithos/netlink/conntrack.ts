@@ -26,19 +26,22 @@ const ip = { source: 1, destination: 2 } as const;
 const protocol = { number: 1, source: 2, destination: 3 } as const;
 
 /** The address that an IPv4 connection leads to after translation, or null if it is not tracked. */
-export function translatedPeer(netfilter: Netlink, socket: TcpSocket): string | null {
-  return entryOf(netfilter, socket)?.(tuples.reply, ip.source) ?? null;
+export function translatedPeer(netfilter: Netlink, socket: TcpSocket): Addr | null {
+  return entryOf(netfilter, socket)?.(tuples.reply, 'source') ?? null;
 }
 
 /** Whether the client of this accepted IPv4 connection has asked for another address than that of the socket. */
 export function wasRedirected(netfilter: Netlink, socket: TcpSocket): boolean {
   const addressIn = entryOf(netfilter, socket);
-  if (addressIn === undefined || addressIn(tuples.reply, ip.source) !== socket.local.host) return false;
-  return addressIn(tuples.original, ip.destination) !== socket.local.host;
+  if (addressIn === undefined || addressIn(tuples.reply, 'source').host !== socket.local.host) return false;
+  return addressIn(tuples.original, 'destination').host !== socket.local.host;
 }
 
 /** Returns a function that reads the addresses of the entry. The kernel finds it by the packets of either direction. */
-function entryOf(netfilter: Netlink, { local, peer }: TcpSocket): ((tuple: number, end: number) => string) | undefined {
+function entryOf(
+  netfilter: Netlink,
+  { local, peer }: TcpSocket,
+): ((tuple: number, end: 'source' | 'destination') => Addr) | undefined {
   const tuple = attribute(tuples.original, [
     attribute(parts.ip, [
       attribute(ip.source, addressBytes(local.host)),
@@ -51,7 +54,7 @@ function entryOf(netfilter: Netlink, { local, peer }: TcpSocket): ((tuple: numbe
     ]),
   ]);
   const [entry] = netfilter.ask('find a connection', message(getEntry, 0, header, tuple), ['ENOENT']);
-  return entry && ((which, end) => valueAt(entry.subarray(4), which, parts.ip, end).join('.'));
+  return entry && ((which, end) => endOf(valueAt(entry.subarray(4), which), end));
 }
 
 export interface UdpFlow {

@@ -150,7 +150,7 @@ export class PoolCluster extends DataCluster {
       return volumes;
     };
     const own = ballotOf(leader);
-    const volumes = proposed(stateOn(leader), request, { ballot: own, barred: [] });
+    const volumes = proposed(stateOn(leader), request, own);
     const voters = this.defects.has('needs no majority') ? 1 : votersOf(stateOn(leader)).length;
     const settled = granted(
       volumes,

@@ -172,7 +172,48 @@ export const durabilityMistakes: readonly Mistake[] = [
     name: 'a host votes for a failover with a log that it has released',
     breaks: lostCommit,
     seed: 1,
-    ...withSteps({ voter: (votes, event, nowMs) => steps.voter(votes, { ...event, barred: [] }, nowMs) }),
+    ...withSteps({ seal: (ballots, identity) => ({ ...ballots, ...steps.seal({}, identity) }) }),
+  },
+  {
+    name: 'a host releases a log that it has sealed',
+    breaks: lostCommit,
+    seed: 1,
+    ...withSteps({
+      release(ballots, known, request) {
+        const next = steps.release({ [request.id]: ballots[request.id] ?? 0 }, known, request);
+        return next && { ...ballots, ...next };
+      },
+    }),
+  },
+  {
+    name: 'a receiver still acknowledges after its promotion',
+    breaks: lostCommit,
+    seed: 1,
+    ports: ({ store }) => ({
+      store: { ...store, receive: (...given) => Object.assign(store.receive(...given), { stop: async () => {} }) },
+    }),
+  },
+  {
+    name: 'a holder that is cut off keeps its clients',
+    breaks: 'a replaced server answers for at most 30 s',
+    seed: 1,
+    ...withSteps({
+      guard(before, input) {
+        const { state, effect } = steps.guard(before, input);
+        return { state: { ...state, isFenced: false }, effect };
+      },
+    }),
+  },
+  {
+    name: 'a strict holder does not ask the majority before its fence',
+    breaks: 'the loss of a receiver fences no database',
+    seed: 3,
+    ...withSteps({
+      guard(before, input) {
+        const { state, effect } = steps.guard(before, input);
+        return { state, effect: effect.kind === 'release' && effect.epoch === 0 ? { kind: 'rest', ms: 500 } : effect };
+      },
+    }),
   },
   {
     name: 'a host does not store that it has released a log',

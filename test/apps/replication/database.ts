@@ -1,4 +1,4 @@
-// A database with `durability`, and the files of its receivers. A position counts the writes of the first volume.
+// A database with synchronous commits, and the files of its receivers. A position counts the writes of the first volume.
 import { Readable } from 'node:stream';
 import type { ReceptionFailure } from '../../../src/apps/model/durability.ts';
 import type { Primary } from '../../../src/apps/storage/durability/guard.ts';
@@ -41,6 +41,7 @@ export class Database {
       this.#apply();
       return this.writes.length;
     },
+    evict: async () => {},
     close() {},
   };
 
@@ -180,6 +181,8 @@ export class ReceivedLogs {
         return failure;
       },
       problem: undefined,
+      // The scheduler of the simulation fails over without it.
+      isUnheard: false,
       stop: async () => void this.#threads.delete(thread),
     };
   }

@@ -1,7 +1,8 @@
-// One seed gives one run of a database with `durability`. Its scheduler fails over whenever the schedule says that the log is
+// One seed gives one run of a database with synchronous commits, which has no lease. Its scheduler fails over whenever the schedule says that the log is
 // synchronous, also if hosts report otherwise, because safety must rest on their votes. ../scheduler-durability.test.ts
 // tests the real one.
 import type { LogBasis, LogFacts, LogReplay, LogState } from '../../../src/apps/model/durability.ts';
+import type { AppsState } from '../../../src/apps/model/state.ts';
 import type { VolumeState } from '../../../src/apps/model/volume-state.ts';
 import { type Fault, faultsOf, maxFaultMs } from './faults.ts';
 import { Host, type Variant } from './host.ts';
@@ -10,12 +11,14 @@ import { volumes, World } from './world.ts';
 
 const [volume] = volumes;
 const [calmMs, faultsMs, recoveryMs, tickMs] = [50_000, 200_000, 130_000, 500];
-const maxWaitMs = 15_000;
+const [maxWaitMs, maxStaleMs] = [15_000, 30_000];
 
 class DurableScheduler extends Scheduler {
   log: LogState = { epoch: 1, state: 'unprotected', since: 0 };
   /** It does not look at the released epochs until then. */
   blindUntilMs = 0;
+  /** These hosts follow a leader that has missed all later schedules. */
+  readonly misled = new Map<Host, AppsState>();
   readonly #world: World;
   readonly #hosts: readonly Host[];
   readonly #isStrict: boolean;
@@ -62,6 +65,10 @@ class DurableScheduler extends Scheduler {
     super.round();
   }
 
+  protected override scheduleFor(host: Host, present: AppsState): AppsState {
+    return this.misled.get(host) ?? present;
+  }
+
   protected override extend(name: string): Partial<VolumeState> {
     if (this.#logGeneration !== this.generation) {
       this.#begin(undefined);
@@ -105,11 +112,12 @@ class DurableScheduler extends Scheduler {
   }
 
   #followFailover(former: Host, basis: LogBasis): void {
-    const lease = this.holder.identity()?.basis && this.holder.identity()?.lease;
-    if (super.isSteady && lease && this.holder.agent?.leaseManager.facts()?.[lease]) {
+    const votes = this.#hosts.filter((host) => this.#facts(host).sealed === basis.epoch);
+    const isDamaged = this.#facts(this.holder).failed?.why === 'damaged';
+    if (super.isSteady && 2 * votes.length > this.#hosts.length) {
       this.#world.count('whole failover');
       this.#failover = undefined;
-    } else if (this.#isReleased(basis.epoch) && former.identity()?.basis && !former.isBusy) {
+    } else if ((isDamaged || this.#isReleased(basis.epoch)) && former.identity()?.basis && !former.isBusy) {
       this.#world.count('failover taken back');
       this.#failover = undefined;
       const snapshots = volumes.map((each) => former.disk.add(each, former.disk.freeze(each, 'manual')).id);
@@ -173,6 +181,27 @@ function logFaults(world: World, hosts: readonly Host[], scheduler: DurableSched
         net.groups = null;
       };
     },
+    'failover from a holder that has lost only its agent': () => {
+      const { holder } = scheduler;
+      holder.killAgent();
+      scheduler.failOver();
+      return () => holder.startAgent();
+    },
+    'failover, and then a leader that has missed it': () => {
+      const { holder, receiver } = scheduler;
+      const others = hosts.filter((host) => host !== receiver);
+      const { schedule } = holder;
+      if (schedule === null || scheduler.misled.size > 0) return undefined;
+      net.groups = hosts.map((host) => Number(host === holder));
+      scheduler.failOver();
+      time.after(10_000, () => {
+        world.isMisled = true;
+        for (const host of others) scheduler.misled.set(host, schedule);
+        net.groups = null;
+      });
+      time.after(25_000, () => scheduler.misled.clear());
+      return undefined;
+    },
     'change of leader': () => void scheduler.changeLeader(),
   };
 }
@@ -209,19 +238,33 @@ export async function runDurable(seed: number, variant: Variant = {}) {
   }
 
   const acknowledged: number[] = [];
-  function check({ name, database }: Host): void {
+  /** The latest generation that has served. */
+  let newest = 0;
+  /** Since when each host has answered with a replaced database, although its agent runs. */
+  const staleSinceMs = new Map<Host, number>();
+  function check(host: Host): void {
+    const { name, database, agent } = host;
+    const [generation, isFenced] = [database.generation ?? 0, agent?.durability.isFenced(volume) === true];
+    if (database.isRunning) newest = Math.max(newest, generation);
+    if (!database.isRunning || generation === newest || agent === null || isFenced) staleSinceMs.delete(host);
+    else if (!staleSinceMs.has(host)) staleSinceMs.set(host, time.nowMs());
+    const staleMs = time.nowMs() - (staleSinceMs.get(host) ?? time.nowMs());
+    world.check('a replaced server answers for at most 30 s', staleMs <= maxStaleMs, name);
+    world.check('the loss of a receiver fences no database', !isFenced || time.nowMs() > calmMs, name);
+    if (isFenced && generation < newest) world.count('fenced server');
     if (!database.isRunning) return;
     for (const write of database.commit()) {
       const isReceived = hosts.some(
-        (host) =>
-          host.database !== database &&
-          ([...host.logs.files.values()].some(({ writes }) => writes.includes(write)) ||
-            host.disk.snapshots(volume).some(({ id }) => world.contents.get(id)?.includes(write))),
+        (other) =>
+          other !== host &&
+          ([...other.logs.files.values()].some(({ writes }) => writes.includes(write)) ||
+            other.disk.snapshots(volume).some(({ id }) => world.contents.get(id)?.includes(write))),
       );
       world.check('a strict commit is on two hosts', !isStrict || isReceived, `only ${name} has it`);
       world.count(isReceived ? 'received commit' : 'unprotected commit');
       acknowledged.push(write);
     }
+    if (generation < newest) return;
     const present = new Set(database.writes);
     const missing = acknowledged.filter((write) => !present.has(write)).length;
     world.check('each acknowledged commit is on the host that serves', missing === 0, `${name} lacks ${missing}`);

@@ -97,11 +97,10 @@ export class Host {
     const busy =
       !this.#isBooting &&
       volumes.every((volume) => {
-        const { host, claim, basis, lost, moving, generation, lease = '' } = this.identity(volume) ?? {};
+        const { host, claim, basis, lost, moving, generation, lease } = this.identity(volume) ?? {};
         const isOwn = host === this.name && this.disk.folders.get(volume)?.identity.generation === generation;
-        return (
-          isOwn && !claim && !basis && !lost && moving?.phase !== 'stop' && (this.leases.get(lease) ?? 0) > time.nowMs()
-        );
+        const hasLease = lease === undefined || (this.leases.get(lease) ?? 0) > time.nowMs();
+        return isOwn && !claim && !basis && !lost && moving?.phase !== 'stop' && hasLease;
       });
     this.#program = { busy, used: busy ? this.wallMs() : this.#program.used };
     this.database.setRunning(busy, this.identity()?.log?.strict === true);

@@ -65,7 +65,8 @@ export class KeeperProcess {
     retire: (volume, { generation, keepAs }) =>
       this.#call(() => this.#disk.retire(volume, generation, keepAs)).then(() => ({ kept: null })),
     markDiverged: (volume, id, fork) => {
-      this.#world.check('no copy diverges without a reset', this.#world.isReset, `${id} of ${volume}`);
+      const { isReset, isMisled } = this.#world;
+      this.#world.check('no copy diverges without a reset', isReset || isMisled, `${id} of ${volume}`);
       return this.#call(() => this.#disk.markDiverged(volume, id, fork));
     },
     hold: (volume, owner, ids) => this.#call(() => this.#disk.hold(volume, owner, ids)),

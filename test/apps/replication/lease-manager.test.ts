@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { AppsState } from '../../../src/apps/model/state.ts';
-import { Releases, stepRelease } from '../../../src/apps/storage/durability/releases.ts';
 import { leaseMs, renewMs } from '../../../src/apps/storage/replication/lease.ts';
 import { LeaseManager, type LeaseOptions } from '../../../src/apps/storage/replication/lease-manager/shell.ts';
 import { stepHolder, stepVoter } from '../../../src/apps/storage/replication/lease-manager/step.ts';
@@ -22,7 +21,6 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
     leaderId: 'third',
     down: new Set<string>(),
     schedules: Object.fromEntries(ids.map((id) => [id, scheduleWith('holder', { lease: 'new' })])),
-    released: 0,
     endMs: 0,
     answerMs: 0,
     beforeAnswer: async () => {},
@@ -55,7 +53,6 @@ function afterFailover(formerVotes = '{"shop/data":"old"}') {
         },
       }),
       votesFile: { read: () => votes[id] ?? '{}', write: (text: string) => Object.assign(votes, { [id]: text }) },
-      released: () => (id === 'former' ? world.released : 0),
       onChange() {},
     } as unknown as LeaseOptions);
   }
@@ -127,13 +124,6 @@ it.each<[string, (world: ReturnType<typeof afterFailover>['world']) => unknown]>
     'its schedule names another holder',
     (world) => Object.assign(world.schedules, { former: scheduleWith('third', { lease: 'next' }) }),
   ],
-  [
-    'it has released the log on which the failover rests',
-    (world) => {
-      world.schedules.former = scheduleWith('holder', { lease: 'new', basis: { epoch: 7 } });
-      world.released = 7;
-    },
-  ],
 ])('a leader that cannot vote yet renews no lease if %s', async (_, change) => {
   const { world, isGrantedBy } = afterFailover();
   expect(await isGrantedBy('third')).toBe(true);
@@ -152,15 +142,8 @@ it.each(['holder', 'former'])(
   },
 );
 
-it('a leader that releases the log during the vote refuses the first lease', async () => {
-  const { world, isGrantedBy } = afterFailover('{}');
-  world.schedules.former = scheduleWith('holder', { lease: 'new', basis: { epoch: 7 } });
-  world.beforeAnswer = async () => void Object.assign(world, { released: 7 });
-  expect(await isGrantedBy('former')).toBe(false);
-});
-
 it('a leader that votes for another lease during the vote refuses the first lease', async () => {
-  const { world, managers, isGrantedBy } = afterFailover('{}');
+  const { world, managers, votes, isGrantedBy } = afterFailover('{}');
   const route = managers.former!.routes.find(({ path }) => path === '/v1/peer/lease-vote')!;
   world.beforeAnswer = async () => {
     world.beforeAnswer = async () => {};
@@ -169,7 +152,7 @@ it('a leader that votes for another lease during the vote refuses the first leas
     world.schedules.former = world.schedules.holder!;
   };
   world.down.add('third');
-  expect([await isGrantedBy('former'), managers.former!.votedLease('shop/data')]).toEqual([false, 'next']);
+  expect([await isGrantedBy('former'), votes.former]).toEqual([false, '{"shop/data":"next"}']);
 });
 
 it('a booted leader whose outdated schedule gives it the volume does not delay the lease of the holder', async () => {
@@ -237,11 +220,11 @@ describe('a host that has just booted', () => {
   });
 
   it('waits for the end of a vote that it has given since, whatever a holder says', async () => {
-    const { world, managers, vote } = await booted(0);
+    const { world, votes, vote } = await booted(0);
     world.schedules.former = scheduleWith('holder', { lease: 'old' });
     expect(await vote('old')).toEqual(['shop/data']);
     world.schedules.former = scheduleWith('holder', { lease: 'new' });
-    expect([await vote(), managers.former!.votedLease('shop/data')]).toEqual([[], 'old']);
+    expect([await vote(), votes.former]).toEqual([[], '{"shop/data":"old"}']);
   });
 
   it('waits for the end of a vote that it gives while it asks the holder', async () => {
@@ -254,18 +237,5 @@ describe('a host that has just booted', () => {
     };
     ballots.push(await vote());
     expect(ballots).toEqual([['shop/data'], []]);
-  });
-
-  it.each([
-    [0, true],
-    [15_000, false],
-  ])('releases the log of a database whose lease is %i ms old: %s', async (ageMs, json) => {
-    const { managers, world } = await booted(ageMs);
-    const releases = new Releases({
-      ...{ step: stepRelease, clock: { wallMs: () => world.nowMs }, state: () => world.schedules.former },
-      ...{ leaseManager: () => managers.former, releasesFile: { read: () => '{}', write() {} }, onChange() {} },
-    } as never);
-    const body = { hostId: 'holder', volume: 'shop/data', id: 'v1', lease: 'new', epoch: 1 };
-    expect(await releases.route.handle({ body } as HttpRequest)).toMatchObject({ json });
   });
 });

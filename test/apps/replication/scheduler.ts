@@ -70,7 +70,12 @@ export class Scheduler {
     const state = this.#state();
     const text = JSON.stringify(state);
     if (text !== this.#published.text) this.#published = { text, state };
-    for (const host of reached) if (this.#world.random() < 0.7) host.learn(this.#published.state);
+    for (const host of reached)
+      if (this.#world.random() < 0.7) host.learn(this.scheduleFor(host, this.#published.state));
+  }
+
+  protected scheduleFor(_host: Host, present: AppsState): AppsState {
+    return present;
   }
 
   protected majority(): readonly Host[] {
@@ -148,7 +153,7 @@ export class Scheduler {
     const identities = byName(
       (volume, index): VolumeState => ({
         ...{ id: volume, generation, since: 0, host: holder.name, host_id: holder.name },
-        lease: `${volume}:${this.#lease}`,
+        ...(!this.#world.hasLogs && { lease: `${volume}:${this.#lease}` }),
         copies: Object.fromEntries(copies),
         ...this.#lineage[volume],
         ...(this.#lineage[volume]?.ahead && { lost: 'outdated' }),

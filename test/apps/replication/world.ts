@@ -10,6 +10,8 @@ export const logIdentity = { system: '1', timeline: 1, segmentBytes: 2 ** 24 } a
 
 export type Invariant =
   | 'each acknowledged commit is on the host that serves'
+  | 'a replaced server answers for at most 30 s'
+  | 'the loss of a receiver fences no database'
   | 'a strict commit is on two hosts'
   | 'a commit waits at most 15 s for a lost receiver'
   | 'the log becomes synchronous again'
@@ -58,6 +60,8 @@ export class World {
   hasLogs = false;
   /** A generation then has two histories. */
   isReset = false;
+  /** A host has returned to the schedule of an earlier generation, whose holder may then send it copies again. */
+  isMisled = false;
   #names = 0;
 
   constructor(seed: number) {

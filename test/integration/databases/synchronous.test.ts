@@ -13,7 +13,9 @@ import { postgres } from '../../../src/features/databases/postgres.ts';
 import type { Waiting } from '../../../src/features/databases/synchronous/at-start.ts';
 import { type FolderState, LogFolder } from '../../../src/features/databases/synchronous/log-folder.ts';
 import { LogStream, type Steering, type StreamNews } from '../../../src/features/databases/synchronous/log-stream.ts';
+import { agentRole } from '../../../src/features/databases/synchronous/names.ts';
 import { PostgresPrimary } from '../../../src/features/databases/synchronous/primary.ts';
+import { roleCall } from '../../../src/features/databases/synchronous/role.ts';
 import { closeSession, openSession } from '../../../src/features/databases/synchronous/session.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
@@ -25,12 +27,17 @@ async function started(...args: readonly string[]) {
   const server = new LocalServer(postgres);
   onTestFinished(() => server.stop());
   await server.start(['--min_wal_size=32MB', ...args], '1G');
-  const login = { host: '127.0.0.1', port: server.port, user: 'postgres', password: 'secret' };
+  const login = { host: '127.0.0.1', port: server.port, user: agentRole, password: 'derived' };
+  await server.run(...roleCall(server.port, login.password, true));
+  const logins = [login];
   const [primary, folder] = [new PostgresPrimary(), new LogFolder(join(server.folder, 'received', 'log'))];
   primary.use(login);
   onTestFinished(() => primary.close());
   async function connect(): Promise<Client> {
-    const client = await openSession(login, { name: 'app', settings: ['search_path=public'] });
+    const client = await openSession(
+      { ...login, user: 'postgres', password: 'secret' },
+      { name: 'app', settings: ['search_path=public'] },
+    );
     onTestFinished(() => closeSession(client));
     return client;
   }
@@ -43,14 +50,14 @@ async function started(...args: readonly string[]) {
   function receive(base: Steering['base'], own = epoch) {
     const news: StreamNews[] = [];
     const stream = new LogStream(folder, own, (each) => news.push(each));
-    stream.steer({ login, base });
+    stream.steer({ logins, base });
     const ended = stream.run();
     const stop = (): Promise<void> => {
       stream.stop();
       return ended;
     };
     onTestFinished(stop);
-    return { news, ended, stop, steer: (next: Steering['base']) => stream.steer({ login, base: next }) };
+    return { news, ended, stop, steer: (next: Steering['base']) => stream.steer({ logins, base: next }) };
   }
   async function engage(): Promise<void> {
     await primary.await(epoch);
@@ -65,7 +72,7 @@ async function started(...args: readonly string[]) {
     await until(async () => (await look()).hasWaiters);
     return { done };
   }
-  return { server, client, primary, folder, connect, look, baseNow, receive, engage, insert, blocked };
+  return { server, client, logins, primary, folder, connect, look, baseNow, receive, engage, insert, blocked };
 }
 
 describe.each(installed(postgres))('the log of $title on another host', { timeout: 180_000 }, () => {
@@ -157,6 +164,32 @@ describe.each(installed(postgres))('the log of $title on another host', { timeou
     const { ended, news } = receive(base);
     await ended;
     expect(news.at(-1)).toEqual({ kind: 'failed', why: 'refused' });
+  });
+
+  it('arrives with a former password of the role too, and its absence is reported', async () => {
+    const { server, logins, baseNow, receive } = await started();
+    const base = await baseNow();
+    const rules = `host all ${agentRole} all md5\\nlocal all all trust\\nhost all all all trust\\n`;
+    await server.run('sh', '-c', `printf "${rules}" > "$PGDATA/pg_hba.conf"`);
+    await server.sql('SELECT pg_reload_conf(); SELECT pg_sleep(0.5)');
+    logins.unshift({ ...logins[0]!, password: 'of the next key' });
+    const { news } = receive(base);
+    await until(() => news.some(({ kind }) => kind === 'acknowledging'));
+    expect(news[0]).toMatchObject({ kind: 'disconnected', reason: expect.stringContaining('password') });
+    const sender = Number(await server.sql('SELECT pid FROM pg_stat_replication'));
+    process.kill(sender, 'SIGSTOP');
+    await until(() => news.at(-1)?.kind === 'unheard').finally(() => process.kill(sender, 'SIGCONT'));
+    await until(() => news.at(-1)?.kind === 'connected');
+  });
+
+  it.each([
+    ['an option', ['--synchronous_standby_names='], 'SELECT 1'],
+    ['a standby of the user', [], "ALTER SYSTEM SET synchronous_standby_names = 'own'"],
+  ])('leaves the setting to %s', async (_, args, statement) => {
+    const { server, look } = await started(...args);
+    await server.sql(statement);
+    await server.sql('SELECT pg_reload_conf()');
+    await expect.poll(look, patiently).toMatchObject({ awaited: null, isLax: true });
   });
 
   it('is watched on a server that ends idle sessions', async () => {

@@ -1,4 +1,5 @@
-// The key `durability` on three hosts with a real PostgreSQL. A client records each commit that was acknowledged.
+// The default of synchronous commits on three hosts with a real PostgreSQL. A client records each commit that was acknowledged.
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { skipped } from '../../support/skipped.ts';
@@ -14,7 +15,7 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
 
   beforeAll(async () => {
     ledger = new Ledger();
-    await ledger.start('synchronous');
+    await ledger.start();
   }, 500_000);
   afterAll(() => ledger?.stop());
 
@@ -36,6 +37,46 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     await ledger.protected();
     expect(await ledger.status()).not.toContain('diverged');
     await ledger.checkFiles();
+  });
+
+  step('outlasts the agent of its host, and a password that the superuser has changed', async () => {
+    const { holder, receiver } = await ledger.protected();
+    const started = () => ledger.sql('SELECT pg_postmaster_start_time()', receiver);
+    const before = await started();
+    await holder.kill('agent');
+    await ledger.underWrites(async () => {
+      await expect.poll(() => ledger.status(receiver), patiently).toContain(`Only the agent of ${holder.name} is down`);
+      // A failover would have begun by then.
+      await sleep(10_000);
+    });
+    await ledger.resumed();
+    await holder.start('agent');
+    expect([await started(), (await ledger.protected()).holder]).toEqual([before, holder]);
+
+    // The programs of the app cannot log in now, but loopback is trusted.
+    const console = (sql: string) => ledger.run('db console -- -Atq', sql);
+    const password = await console('SELECT rolpassword FROM pg_authid WHERE rolname = current_user');
+    const awaitedBefore = await awaited();
+    await console("ALTER ROLE CURRENT_USER PASSWORD 'by hand'; ALTER ROLE stellwerk_agent PASSWORD 'lost'");
+    await holder.restartAgent();
+    await console('SELECT pg_terminate_backend(pid) FROM pg_stat_replication');
+    await console(`ALTER ROLE CURRENT_USER PASSWORD '${password.trim()}'`);
+    expect(await awaited()).toBe(awaitedBefore);
+  });
+
+  step('stops answering on a host that is cut off, and continues on the other side', async () => {
+    const { holder, receiver } = await ledger.protected();
+    await ledger.underWrites(async () => {
+      ledger.cluster.network.partition(holder.number);
+      await ledger.resumed();
+      const readsOldData = () =>
+        ledger.sql('SELECT 1', holder).then(Boolean, (error) => !/refused/.test(error.message));
+      await expect.poll(readsOldData, patiently).toBe(false);
+      ledger.cluster.network.partition();
+    });
+    await expect.poll(async () => (await ledger.volume()).host, patiently).toBe(receiver.name);
+    await ledger.protected();
+    expect(await ledger.missing()).toEqual([]);
   });
 
   step('keeps its receiver through a new password, a load and a restart of the agents', async () => {
@@ -99,9 +140,9 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     await ledger.checkFiles();
   });
 
-  step('stops waiting when the key is removed', async () => {
+  step('stops waiting with the value off', async () => {
     await ledger.protected();
-    await ledger.deploy(null, { failover: 'auto' });
+    await ledger.deploy('off');
     await expect.poll(awaited, patiently).toBe('');
     await ledger.resumed();
     await expect.poll(() => ledger.cluster.hosts.flatMap((host) => ledger.receivedLogs(host)), patiently).toEqual([]);

@@ -1,4 +1,4 @@
-// Three hosts with a PostgreSQL that has `durability`, and clients that record their commits.
+// Three hosts with a PostgreSQL, and clients that record their commits.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -37,7 +37,7 @@ export class Ledger {
   #env: NodeJS.ProcessEnv = {};
   #count = 0;
 
-  async start(durability: string): Promise<void> {
+  async start(): Promise<void> {
     const { cluster } = this;
     // A failover is timed against the detection of a lost host and the election.
     cluster.timing = 'lan';
@@ -51,20 +51,19 @@ export class Ledger {
     [this.#env] = await Promise.all([serveImages(cluster, images), cluster.start({ pool: { bytes: 2 ** 30 } })]);
     ensureText(this.#path('Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     ensureText(this.#path('page'), page, 0o755);
-    await this.deploy(durability);
+    await this.deploy();
   }
 
   stop(): Promise<void> {
     return this.cluster.stop();
   }
 
-  deploy(durability: string | null, storage: object = {}): Promise<string> {
+  deploy(durability?: string): Promise<string> {
     const update = { watch: '0s', drain: '0s' };
     const manifest = {
       databases: {
         db: { image: 'postgres:17', memory: '128Mi', update: { watch: '0s' }, ...(durability && { durability }) },
       },
-      storage: { db: storage },
       prepare: `psql "$DATABASE_URL" -c 'CREATE TABLE IF NOT EXISTS entries (id int PRIMARY KEY)'`,
       ...{ run: 'httpd -f -p 8000 -h /www', port: 8000, check: '/cgi-bin/page', instances: 3, memory: '64Mi' },
       ...{ tls: 'off', update, stages: { '*': { instances: 1 } } },
@@ -77,8 +76,8 @@ export class Ledger {
     return (await succeed(this.#start(words, input))).stdout;
   }
 
-  async status(): Promise<string> {
-    return (await this.#start('status ledger').catch(() => ({ output: '' }))).output;
+  async status(at?: AppHost): Promise<string> {
+    return (await this.#start('status ledger', undefined, at).catch(() => ({ output: '' }))).output;
   }
 
   /** Throws unless the statement has succeeded. */
@@ -163,9 +162,9 @@ export class Ledger {
     return join(this.cluster.home, 'ledger', name);
   }
 
-  #start(words: string, input?: string) {
+  #start(words: string, input?: string, at: AppHost = this.cluster.entry) {
     const [given, rest] = words.split(' -- ') as [string, string?];
-    const all = [...given.split(' '), '--to', this.cluster.entry.addr, ...(rest ? ['--', ...rest.split(' ')] : [])];
+    const all = [...given.split(' '), '--to', at.addr, ...(rest ? ['--', ...rest.split(' ')] : [])];
     const options = { cwd: this.#path(''), env: this.#env, ...(input !== undefined && { input }) };
     return this.cluster.exec([...stellwerk, ...all], options);
   }

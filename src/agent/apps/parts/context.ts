@@ -44,7 +44,7 @@ export interface LaterParts {
   readonly wake: () => void;
   readonly absences: () => ReadonlyMap<string, Absence>;
   readonly isCleared: () => boolean;
-  readonly storage: () => Pick<Storage, 'mayStart' | 'startLog'>;
+  readonly storage: () => Pick<Storage, 'mayStart' | 'startLog' | 'isFenced'>;
 }
 
 export interface AppsContext {

@@ -51,6 +51,7 @@ export function startHosting(context: AppsContext, { router }: Routing): Hosting
     isCleared: later.isCleared,
     mayStart: (state) => later.storage().mayStart(state),
     startLog: (database, isAdmitted) => later.storage().startLog(database, isAdmitted),
+    isFenced: (volume) => later.storage().isFenced(volume),
     images,
     peers,
     verwalter,

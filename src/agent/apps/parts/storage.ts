@@ -40,6 +40,7 @@ export function startStorage(
     volumes: () => listVolumes(listing),
     notes: replication.notes,
     mayStart: replication.mayStart,
+    isFenced: replication.isFenced,
     startLog: logStart(keeper),
     facts() {
       recordCopies(replication.list());

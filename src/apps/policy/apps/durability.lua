@@ -1,7 +1,8 @@
---- `durability`: a host with a copy also receives the log of the volume, and commits wait for it. This module chooses that
+--- Synchronous commits: a host with a copy also receives the log of the volume, and commits wait for it. This module chooses that
 -- host and records whether it has all commits. The hosts vote before commits stop waiting, so safety does not depend on the
 -- times here. src/apps/model/durability.ts has the fields.
 local constants = require 'stellwerk/apps/constants'
+local domains = require 'stellwerk/apps/domains'
 local drill = require 'stellwerk/apps/drill'
 local func = require 'stellwerk/func'
 local instances = require 'stellwerk/apps/instances'
@@ -46,6 +47,21 @@ local function first_obstacle(round, app, name, group)
   return able < 2 and ('but no second host could take it over (%s).'):format(table.concat(reasons, '; ')) or nil
 end
 
+--- The hosts with a pool and the labels that the programs ask for.
+---@param round Round
+---@param group Group
+---@param trusts_silent boolean Whether a host counts whose labels are unknown.
+---@return integer
+local function fitting_hosts(round, group, trusts_silent)
+  return #func.filter(round.host_list, function(host)
+    if not (round.state.hosts[host.name] or {}).pool then return false end
+    for key, value in pairs(group.labels) do
+      if host.labels[key] ~= value and (host.has_reported or not trusts_silent) then return false end
+    end
+    return true
+  end)
+end
+
 --- Why the cluster cannot keep the promise of the release, or nil.
 ---@param round Round
 ---@param app AppState
@@ -66,13 +82,7 @@ function durability.refusal(round, app, spec)
       if #group.volumes > 1 then
         return ('%s, but a program has it together with another volume, whose last writes a failover would lose. Separate them.'):format(subject)
       end
-      local fitting = func.filter(round.host_list, function(host)
-        for key, value in pairs(group.labels) do
-          if host.has_reported and host.labels[key] ~= value then return false end
-        end
-        return true
-      end)
-      if #fitting < 2 then return ('%s, but no second host has the labels that it asks for.'):format(subject) end
+      if fitting_hosts(round, group, true) < 2 then return ('%s, but no second host has the labels that it asks for.'):format(subject) end
       local obstacle = first_obstacle(round, app, name, group)
       if obstacle then return ('%s, %s'):format(subject, obstacle) end
     end
@@ -119,9 +129,10 @@ function durability.continue(round, identity, before, is_whole)
   identity.replay = { generation = stored.data_generation(before) }
   if not is_whole then return end
   identity.replay.epoch, identity.recovered.whole = before.log.epoch, true
-  -- The hosts check the basis of a new lease only.
   identity.basis = { epoch = before.log.epoch, generation = before.generation, from = before.host, from_id = before.host_id }
-  identity.lease = volumes.new_id(round)
+  -- The former server can commit nothing.
+  if identity.unstopped then identity.unstopped[before.host] = nil end
+  if not next(identity.unstopped or {}) then identity.unstopped = nil end
 end
 
 --- No program has run with a generation that still has its basis, so the former folder can take its place again.
@@ -132,7 +143,12 @@ end
 local function follow_basis(round, app, name, basis)
   local identity, former = app.identities[name], round:host(basis.from)
   local home = round:host(identity.host)
-  local has_won = basis.won or not identity.claim and (not identity.lease or home.facts and (home.facts.leases or {})[identity.lease])
+  local function has_sealed(host)
+    local vote = stored.log_on(host, app, name)
+    return vote.sealed == basis.epoch and (vote.released or 0) < basis.epoch
+  end
+  -- The promotion proves that the receiver has stopped acknowledging.
+  local has_won = basis.won or not identity.claim and is_majority(round, round.host_count, has_sealed)
   -- Another leader may have taken the failover back since the last stamp, and its state would win when it returns.
   if has_won and not (basis.won and basis.term == round.input.epoch) then
     round:stamp(app)
@@ -251,15 +267,27 @@ local function tend(round, app, name, group, log)
   log.exposed = not is_covered and (log.exposed or round.now) or nil
 end
 
---- The database must stop waiting. One that does not run now does that at its next start.
+--- Whether the first check after a start removes the setting for which commits wait. A service of Compose has no check of ours.
+---@param spec Release?
+---@param name string
+---@return boolean
+local function resets_itself(spec, name)
+  for _, process in pairs(spec and spec.processes or {}) do
+    if process.database and volumes.shared({ volumes = { name } }, process)[1] then return process.database.password ~= nil end
+  end
+  return true
+end
+
+--- The database must stop waiting.
 ---@param round Round
 ---@param app AppState
 ---@param name string
-local function wind_up(round, app, name)
+---@param spec Release?
+local function wind_up(round, app, name, spec)
   local identity = app.identities[name]
-  if identity.log.state ~= 'ending' then identity.log = { epoch = next_epoch(round, app, name), state = 'ending', since = round.now } end
+  if not identity.log or identity.log.state ~= 'ending' then identity.log = { epoch = next_epoch(round, app, name), state = 'ending', since = round.now } end
   local is_running = instances.holder(app, { volumes = { name } }, function(instance) return not instance.held and not instance.kind end)
-  if not is_running or stored.log_on(round:host(identity.host), app, name).confirmed == identity.log.epoch then identity.log = nil end
+  if not is_running and resets_itself(spec, name) or stored.log_on(round:host(identity.host), app, name).confirmed == identity.log.epoch then identity.log = nil end
 end
 
 --- Whether hosts were removed without a majority. Those may have released the epoch, and hosts that join cannot tell.
@@ -268,6 +296,29 @@ end
 ---@return boolean
 local function lacks_voters(round, log)
   return round.host_count < (log.voters or 0) and not is_majority(round, log.voters, function(host) return host.alive end)
+end
+
+--- Whether a database that asks for nothing gets synchronous commits: only where a failover can follow.
+---@param round Round
+---@param app AppState
+---@param name string
+---@param spec Release?
+---@return boolean
+local function is_default(round, app, name, spec)
+  local identity, settings = app.identities[name], stored.settings(spec, name)
+  if not spec or not settings.log or settings.durability or domains.production_of(app.name) then return false end
+  local is_on = identity.log ~= nil and identity.log.state ~= 'ending'
+  -- The received log has the last commits of a lost host, also if that has been removed.
+  if identity.replay or identity.resumes or identity.basis then return true end
+  if identity.lost or identity.away then return is_on end
+  if round.host_count < least_hosts or not round.state.format or drill.is_on(round) then return false end
+  if stored.wanted_copies(spec, name) == 0 or not stored.has_snapshots(round, identity) then return false end
+  local group = promote.group(spec, { name })
+  for _, member in ipairs(group.members or {}) do
+    -- The receiver would keep it awake.
+    if ((spec.processes[member] or {}).autoscale or {}).sleepAfterMs then return false end
+  end
+  return #group.volumes == 1 and fitting_hosts(round, group, is_on) >= 2
 end
 
 ---@param round Round
@@ -280,7 +331,8 @@ function durability.step(round, app)
     if not identity.claim then identity.replay, identity.resumes = nil, nil end
     -- An update that replaces the volume leaves its promise until the switch.
     if identity.log and not volumes.users(spec)[name] then spec = releases.spec(app, app.release) end
-    local mode = stored.demanded_durability(spec, name)
+    local settings = stored.settings(spec, name)
+    local mode = stored.demanded_durability(spec, name) or is_default(round, app, name, spec)
     if mode then
       if not identity.log or identity.log.state == 'ending' then
         identity.log = { epoch = next_epoch(round, app, name), state = 'unprotected', since = round.now }
@@ -288,6 +340,7 @@ function durability.step(round, app)
       local log = identity.log --[[@as LogState]]
       -- A drill usually has one host.
       log.strict = mode == 'strict' and not drill.is_on(round) or nil
+      log.manual = settings.manualFailover
       if not (identity.lost or identity.away or identity.claim or identity.basis) then
         tend(round, app, name, promote.group(spec, { name }), log)
       elseif log.host and released(round, app, name) >= log.epoch then
@@ -295,8 +348,9 @@ function durability.step(round, app)
       elseif log.state == 'synchronous' and lacks_voters(round, log) then
         end_epoch(round, app, name, 'unchecked')
       end
-    elseif identity.log then
-      wind_up(round, app, name)
+    elseif identity.log or identity.claim and identity.claim ~= 'create' and not resets_itself(spec, name) then
+      -- The files of a new generation may come from a database that had a receiver.
+      wind_up(round, app, name, spec)
     end
   end
 end

@@ -1,6 +1,6 @@
---- `failover: auto`: a copy takes over when the host of its volume is lost. A container with such a volume runs only
--- while its host has a lease, and a failover begins a new one. src/apps/storage/replication/lease.ts ensures that two leases
--- never overlap, so safety does not depend on the times in this module.
+--- A copy takes over when the host of its volume is lost. Safety does not depend on the times in this module.
+-- With `failover: auto`, a container runs only while its host has a lease, and src/apps/storage/replication/lease.ts ensures
+-- that two leases never overlap. A database with synchronous commits needs none: it commits nothing without its receiver.
 local constants = require 'stellwerk/apps/constants'
 local copies = require 'stellwerk/apps/copies'
 local damage = require 'stellwerk/apps/damage'
@@ -15,6 +15,8 @@ local failover = {}
 
 --- The old lease lasts about this long anyway, and a host that returns in time loses nothing.
 local wait_ms = constants.lease_ms
+--- A database waits no longer until its copy has been read. Damage that is found later is reported.
+local read_ms = 1500
 local least_hosts = constants.least_failover_hosts
 --- A host waits no longer for a handover, so a failed one is not repeated.
 local handover_ms = constants.handover_ms
@@ -82,6 +84,33 @@ end
 
 ---@param round Round
 ---@param app AppState
+---@param names string[]
+---@param recovery Recovery
+local function fail_over(round, app, names, recovery)
+  round:note(app, ('the volume "%s" fails over from %s to %s'):format(table.concat(names, '", "'), app.volumes[names[1]], recovery.host.name))
+  copies.recover(round, app, names, recovery)
+  -- After a partition, this state must win over one that does not know the failover.
+  round:stamp(app)
+end
+
+--- A received log makes up for a copy that is behind. Nothing makes up for a log that may lack commits.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@param name string
+---@param log LogState
+local function take_over_log(round, app, spec, name, log)
+  -- A database that still answers its receiver has lost only its agent. Hosts of the preceding release cannot seal an epoch.
+  if stored.log_on(round:host(log.host or ''), app, name).unheard ~= log.epoch or not round.state.format then return end
+  local group, inspection = promote.group(spec, { name }), app.identities[name].inspection
+  if app.identities[name].moving or #group.volumes > 1 then return end
+  if damage.awaits_copies(round, app, { name }) and not (inspection and round:reached(inspection.at + read_ms)) then return end
+  local recovery = copies.newest(round, app, group, { name })
+  if recovery and copies.is_whole(round, app, name, recovery) then fail_over(round, app, { name }, recovery) end
+end
+
+---@param round Round
+---@param app AppState
 ---@param spec Release
 ---@param first string
 local function take_over(round, app, spec, first)
@@ -94,14 +123,8 @@ local function take_over(round, app, spec, first)
     if app.volumes[name] ~= home or app.identities[name].moving or not stored.settings(spec, name).failover then return end
   end
   if damage.awaits_copies(round, app, names) then return end
-  -- A received log makes up for a copy that is behind. Nothing makes up for a log that may lack commits.
-  local needs_log = stored.demanded_durability(spec, first) or app.identities[first].log
-  local recovery = is_fenced(app, names) and (needs_log or has_recent_copy(round, app, names)) and copies.newest(round, app, group, names)
-  if not recovery or recovery.is_outdated or needs_log and not copies.is_whole(round, app, first, recovery) then return end
-  copies.recover(round, app, names, recovery)
-  -- After a partition, this state must win over one that does not know the failover.
-  round:stamp(app)
-  round:note(app, ('the volume "%s" fails over from %s to %s'):format(table.concat(names, '", "'), home, recovery.host.name))
+  local recovery = is_fenced(app, names) and has_recent_copy(round, app, names) and copies.newest(round, app, group, names)
+  if recovery and not recovery.is_outdated then fail_over(round, app, names, recovery) end
 end
 
 --- Moves the volumes of a host that shuts down to their copy. That loses no write, and needs no wait for the lease.
@@ -133,10 +156,19 @@ function failover.step(round, app)
   local serving = releases.spec(app, app.release)
   for _, name in ipairs(func.keys(app.identities)) do
     local identity = app.identities[name]
-    identity.lease = is_leased(app, name) and (identity.lease or volumes.new_id(round)) or nil
-    if serving and stored.settings(serving, name).failover then
+    local last = identity.lease or identity.unused_lease
+    identity.lease = is_leased(app, name) and (last or volumes.new_id(round)) or nil
+    identity.unused_lease = not identity.lease and last or nil
+    local log = identity.log and identity.log.state ~= 'ending' and identity.log or nil
+    if serving and (log and not log.manual or not log and stored.settings(serving, name).failover) then
       local facts = round:host(identity.host).facts
-      if identity.away then take_over(round, app, serving, name) elseif facts and facts.shutting_down then hand_over(round, app, serving, name) end
+      if identity.away and log then
+        take_over_log(round, app, serving, name, log)
+      elseif identity.away then
+        take_over(round, app, serving, name)
+      elseif facts and facts.shutting_down then
+        hand_over(round, app, serving, name)
+      end
     end
   end
 end

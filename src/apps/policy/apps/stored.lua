@@ -148,9 +148,10 @@ end
 ---@param names string[]
 ---@return boolean
 function stored.has_leases(host, app, spec, names)
-  for _, name in ipairs(spec.storage and names or {}) do
+  for _, name in ipairs(names) do
     local identity = app.identities[name] or {}
-    local lease = not identity.basis and identity.lease
+    local lease = identity.lease
+    if identity.basis then return false end
     if stored.settings(spec, name).failover and not (lease and host.facts and (host.facts.leases or {})[lease]) then return false end
   end
   return true

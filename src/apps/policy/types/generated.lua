@@ -878,12 +878,12 @@
 --- The values of `appVariables`. Absent: its instances have started without them.
 ---@field variables? table<string, string>
 
---- A failover needs a majority for its first lease. No host that has released the epoch votes for that.
+--- A failover needs a majority that seals the epoch. No host that has released it does that.
 ---@class LogBasis
 ---@field epoch number
 --- That of the copy and the log.
 ---@field generation number
---- It has the lease, and cannot be taken back. The database starts when a majority knows this stamp of the app.
+--- A majority has sealed the epoch, so it cannot be taken back. The database starts when a majority knows this stamp of the app.
 ---@field won? number
 --- The epoch of the leader that has made the stamp.
 ---@field term? number
@@ -902,6 +902,8 @@
 ---@class LogFacts
 --- It has voted that the holder need not wait for this epoch or an earlier one.
 ---@field released? number
+--- It has voted for the failover that its schedule has.
+---@field sealed? number
 --- Of the holder: commits wait for the receiver, which has all earlier ones. For `ending`: they wait for nobody.
 ---@field confirmed? number
 --- Of the holder: the receiver does not answer.
@@ -912,6 +914,8 @@
 ---@field won? number
 --- Of the receiver: its copy and its log together are the database.
 ---@field received? number
+--- Of the receiver: the database has not answered it for several seconds.
+---@field unheard? number
 ---@field failed? LogFacts.failed
 
 ---@class LogFacts.failed
@@ -931,15 +935,17 @@
 ---@field host? string
 --- - `unprotected`: the receiver may lack commits.
 --- - `synchronous`: it has all of them, unless a majority has released the epoch.
---- - `ending`: the release has no `durability` any more, and the database may still wait.
+--- - `ending`: commits are to be asynchronous, and the database may still wait.
 ---@field state 'ending'|'synchronous'|'unprotected'
 --- When it has entered the state.
 ---@field since number
 --- Commits wait while there is no receiver.
 ---@field strict? true
+--- The receiver takes over only at the operator's command.
+---@field manual? true
 --- With `strict`: the receiver does not answer.
 ---@field waiting? true
---- A setting of the server lets commits return without a durable log.
+--- A setting of the server lets commits return without a durable log, or names a standby of the user.
 ---@field lax? true
 --- The number of hosts when the holder was last heard. A failover must hear more than half of them.
 ---@field voters? number
@@ -1948,7 +1954,9 @@
 ---@field recovered? VolumeState.recovered
 --- With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped.
 ---@field lease? string
---- With `durability`.
+--- The name of its last lease, as between the steps of a database upgrade. One with another name would wait for its end.
+---@field unused_lease? string
+--- With synchronous commits.
 ---@field log? LogState
 --- For the claim `promote`.
 ---@field replay? LogReplay

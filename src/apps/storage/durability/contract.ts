@@ -6,7 +6,9 @@ const releaseRequest = v.object({
   hostId: v.string(),
   volume: v.string(),
   id: v.string(),
+  /** Only a host of the preceding release reads it. */
   lease: v.optional(v.string()),
+  /** 0 releases nothing, and only asks whether the host still has the volume. */
   epoch: whole(),
 });
 

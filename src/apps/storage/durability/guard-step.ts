@@ -1,4 +1,4 @@
-// Decides for which receiver the commits of a database wait.
+// Decides for which receiver the commits of a database wait, and when it must stop answering.
 import type { LogState } from '../../model/durability.ts';
 
 /** What the database says about itself. */
@@ -13,8 +13,14 @@ export interface Sight {
   readonly isReachable: boolean;
   /** It is about to stop, and waits for the end of its connections. */
   readonly isEnding?: boolean;
-  /** A setting lets commits return without a durable log. */
+  /** A setting lets commits return without a durable log, or makes them wait for a standby of the user. */
   readonly isLax: boolean;
+}
+
+/** The receiver has lacked this position since that time. */
+interface Lag {
+  readonly position: number;
+  readonly sinceMs: number;
 }
 
 export interface GuardState {
@@ -23,9 +29,12 @@ export interface GuardState {
   readonly confirmed: number | undefined;
   /** Each commit after this position has waited for the epoch. */
   readonly barrier: { readonly epoch: number; readonly position: number } | undefined;
-  /** The receiver has lacked this position since that time. */
-  readonly behind: { readonly position: number; readonly sinceMs: number } | undefined;
+  readonly behind: Lag | undefined;
   readonly isStalled: boolean;
+  /** Since then, neither the receiver nor a majority has shown that no other host has taken over. */
+  readonly doubt: Lag | undefined;
+  /** It can commit nothing, and its data may be outdated. So it gets no clients. */
+  readonly isFenced: boolean;
 }
 
 export const unguarded: GuardState = {
@@ -34,6 +43,8 @@ export const unguarded: GuardState = {
   barrier: undefined,
   behind: undefined,
   isStalled: false,
+  doubt: undefined,
+  isFenced: false,
 };
 
 export type GuardEffect =
@@ -59,11 +70,41 @@ interface GuardStep {
 
 /** It outlasts the restart of an agent. With a pause before it and the votes after it, a commit waits less than 15 s. */
 export const stallMs = 7_000;
+/** The votes that follow a stall get the rest of this time. */
+const fenceMs = 12_000;
 const pausesMs = { steady: 2_000, changing: 250 } as const;
 /** Commits begin to wait only for a receiver that is this close. */
 const closeBytes = 16 * 2 ** 20;
 
 export function stepGuard(before: GuardState, input: GuardInput): GuardStep {
+  const { state, effect } = stepWaiting(before, input);
+  const { log, sight, nowMs } = input;
+  const mayBeReplaced = Boolean(sight.awaited) && (sight.isReachable || before.isFenced);
+  const received = sight.awaited === log.epoch ? sight.received : null;
+  const doubt = mayBeReplaced ? lagOf(before.doubt, { ...sight, received }, nowMs) : undefined;
+  const doubtedMs = nowMs - (doubt?.sinceMs ?? nowMs);
+  return {
+    state: { ...state, doubt, isFenced: doubtedMs >= fenceMs },
+    effect: effect.kind === 'rest' && doubtedMs >= stallMs ? { kind: 'release', epoch: 0 } : effect,
+  };
+}
+
+/** After a majority has agreed to the effect `release`. */
+export function released(before: GuardState, epoch: number): GuardState {
+  return { ...before, released: Math.max(before.released, epoch), doubt: undefined, isFenced: false };
+}
+
+/** While the database does not answer. Its restart is no fault of the receiver, but ends no fence. */
+export function unseen(before: GuardState): GuardState {
+  return { ...before, behind: undefined, isStalled: false, doubt: before.isFenced ? before.doubt : undefined };
+}
+
+function lagOf(before: Lag | undefined, { position, received }: Sight, nowMs: number): Lag | undefined {
+  if (received !== null && received >= position) return undefined;
+  return before && (received ?? -1) < before.position ? before : { position, sinceMs: nowMs };
+}
+
+function stepWaiting(before: GuardState, input: GuardInput): GuardStep {
   const { log, sight, voted } = input;
   const epoch = log.host !== undefined && log.epoch > Math.max(before.released, voted) ? log.epoch : null;
   const isPromised = epoch !== null && (log.state === 'synchronous' || before.confirmed === epoch);
@@ -90,14 +131,13 @@ function rest(pause: keyof typeof pausesMs): GuardEffect {
 function whileAwaited(before: GuardState, { log, sight, nowMs }: GuardInput, isPromised: boolean): GuardStep {
   const { epoch } = log;
   const has = (position: number): boolean => sight.received !== null && sight.received >= position;
-  const pending = before.behind && !has(before.behind.position) ? before.behind : undefined;
-  const isAhead = sight.isReachable && !has(sight.position);
-  const behind = isAhead ? (pending ?? { position: sight.position, sinceMs: nowMs }) : undefined;
+  const isPending = before.behind !== undefined && !has(before.behind.position);
+  const behind = sight.isReachable || before.isFenced ? lagOf(before.behind, sight, nowMs) : undefined;
   const barrier = before.barrier?.epoch === epoch ? before.barrier : undefined;
   const isConfirmed = isPromised || (barrier !== undefined && has(barrier.position) && !sight.isLax);
   const isStalled = behind !== undefined && nowMs - behind.sinceMs >= stallMs;
   const state = { ...before, behind, barrier, isStalled, confirmed: isConfirmed ? epoch : undefined };
   if ((isStalled && !log.strict) || (isPromised && sight.isLax)) return { state, effect: { kind: 'release', epoch } };
   if (!isConfirmed && barrier === undefined) return { state, effect: { kind: 'barrier', epoch } };
-  return { state, effect: rest(!isStalled && (pending || !isConfirmed) ? 'changing' : 'steady') };
+  return { state, effect: rest(!isStalled && (isPending || !isConfirmed) ? 'changing' : 'steady') };
 }

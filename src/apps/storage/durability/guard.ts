@@ -2,9 +2,9 @@
 import { errorText } from '../../../base/error-text.ts';
 import type { LogFacts, LogState } from '../../model/durability.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
-import { type GuardEffect, type Sight, type stepGuard, unguarded } from './guard-step.ts';
+import { type GuardEffect, released, type Sight, type stepGuard, unguarded, unseen } from './guard-step.ts';
 import type { DurableVolume } from './plan.ts';
-import type { Releases } from './releases.ts';
+import type { LogVotes } from './votes.ts';
 
 /** The database on this host. All calls may reject. */
 export interface Primary {
@@ -14,6 +14,8 @@ export interface Primary {
   await(epoch: number | null): Promise<void>;
   /** Returns a position after which all commits have waited for the epoch. It may take long. */
   barrier(epoch: number): Promise<number>;
+  /** Ends the sessions of its clients. */
+  evict(): Promise<void>;
   close(): void;
 }
 
@@ -22,11 +24,13 @@ export interface GuardOptions {
   readonly clock: ReplicationClock;
   readonly hostId: string;
   readonly primary: Primary;
-  readonly releases: Pick<Releases, 'of' | 'collect'>;
+  readonly votes: Pick<LogVotes, 'released' | 'collect'>;
   readonly onChange: () => void;
 }
 
-const pausesMs = { changed: 50, failed: 500, absent: 1_000 } as const;
+const pausesMs = { changed: 50, failed: 500, absent: 1_000, starting: 200 } as const;
+/** Commits of a new generation wait until the guard has seen the server. */
+const hurryMs = 30_000;
 /** A database refuses connections for a while at each start. */
 const quietMs = 30_000;
 
@@ -40,9 +44,11 @@ export class Guard {
   #cancel: (() => void) | null = null;
   #failure: { readonly text: string; readonly sinceMs: number } | undefined;
   #isLax = false;
+  isDeposed = false;
+  #hurriesUntilMs: number;
 
   constructor(options: GuardOptions, volume: DurableVolume) {
-    [this.#options, this.#volume] = [options, volume];
+    [this.#options, this.#volume, this.#hurriesUntilMs] = [options, volume, options.clock.nowMs() + hurryMs];
     void this.#run();
   }
 
@@ -54,7 +60,18 @@ export class Guard {
     };
   }
 
+  get isFenced(): boolean {
+    return this.#state.isFenced || this.isDeposed;
+  }
+
+  /** A deposed guard ends with its database. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
   get problem(): string | undefined {
+    if (this.#state.isFenced && !this.isDeposed)
+      return `the database with the volume ${this.#volume.volume} refuses connections until its receiver or a majority of the hosts answers, because it may have continued on another host`;
     const failure = this.#failure;
     if (!failure || this.#options.clock.nowMs() - failure.sinceMs < quietMs) return undefined;
     return `the agent cannot set the receiver of the database with the volume ${this.#volume.volume}: ${failure.text}`;
@@ -63,9 +80,14 @@ export class Guard {
   follow(volume: DurableVolume): void {
     const isNews = volume.identity.log?.epoch !== this.#volume.identity.log?.epoch;
     this.#volume = volume;
-    if (!isNews || this.#cancel === null) return;
-    this.#cancel();
-    void this.#run();
+    if (isNews) this.#wake();
+  }
+
+  /** Another host has the volume. The clients here would read outdated data until the server has stopped. */
+  depose(): void {
+    if (this.isDeposed) return;
+    this.isDeposed = true;
+    this.#wake();
   }
 
   stop(): void {
@@ -74,32 +96,44 @@ export class Guard {
     this.#options.primary.close();
   }
 
+  #wake(): void {
+    if (this.#cancel === null) return;
+    this.#cancel();
+    void this.#run();
+  }
+
   async #run(): Promise<void> {
     const { clock, primary, onChange } = this.#options;
-    const before = JSON.stringify(this.facts);
+    const outside = (): string => JSON.stringify([this.facts, this.isFenced]);
+    const before = outside();
     this.#cancel = null;
     let pauseMs: number = pausesMs.failed;
     try {
       pauseMs = await this.#pass();
       this.#failure = undefined;
     } catch (error) {
-      this.#state = { ...this.#state, behind: undefined };
+      this.#state = unseen(this.#state);
       this.#failure = { text: errorText(error), sinceMs: this.#failure?.sinceMs ?? clock.nowMs() };
     }
     if (this.#isStopped) return primary.close();
-    if (JSON.stringify(this.facts) !== before) onChange();
+    if (outside() !== before) onChange();
+    if (clock.nowMs() < this.#hurriesUntilMs) pauseMs = Math.min(pauseMs, pausesMs.starting);
     this.#cancel = clock.after(pauseMs, () => void this.#run());
   }
 
   async #pass(): Promise<number> {
-    const { step, clock, primary, releases } = this.#options;
+    const { step, clock, primary, votes } = this.#options;
     const volume = this.#volume;
     const sight = await primary.look(volume);
     if (sight === null || this.#isStopped) {
-      this.#state = { ...this.#state, behind: undefined, isStalled: false };
+      this.#state = unseen(this.#state);
+      this.#isStopped ||= this.isDeposed;
       return pausesMs.absent;
     }
-    const [log, voted] = [volume.identity.log as LogState, releases.of(volume.identity.id)];
+    this.#hurriesUntilMs = 0;
+    if (this.isFenced) await primary.evict();
+    if (this.isDeposed) return pausesMs.failed;
+    const [log, voted] = [volume.identity.log as LogState, votes.released(volume.identity.id)];
     const { state, effect } = step(this.#state, { log, sight, voted, nowMs: clock.nowMs() });
     [this.#state, this.#isLax] = [state, sight.isLax && log.state !== 'ending'];
     const pauseMs = await this.#perform(effect, volume);
@@ -107,11 +141,11 @@ export class Guard {
   }
 
   async #perform(effect: GuardEffect, { volume, identity: { id, lease } }: DurableVolume): Promise<number> {
-    const { primary, releases, hostId } = this.#options;
+    const { primary, votes, hostId } = this.#options;
     switch (effect.kind) {
       case 'release':
-        if (!(await releases.collect({ hostId, volume, id, lease, epoch: effect.epoch }))) return pausesMs.failed;
-        this.#state = { ...this.#state, released: Math.max(this.#state.released, effect.epoch) };
+        if (!(await votes.collect({ hostId, volume, id, lease, epoch: effect.epoch }))) return pausesMs.failed;
+        this.#state = released(this.#state, effect.epoch);
         return 0;
       case 'await':
         await primary.await(effect.epoch);

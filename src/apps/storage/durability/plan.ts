@@ -1,6 +1,8 @@
 // Decides what a host does for the volumes with `durability`. `volume` is `APP/VOLUME` throughout.
+import { factsOf } from '../../../features/databases/engines.ts';
 import { isSameLog, type LogIdentity } from '../../../features/databases/model/wal/segments.ts';
-import type { ReleaseProcess } from '../../model/release.ts';
+import { postgres } from '../../../features/databases/postgres.ts';
+import type { Release, ReleaseProcess } from '../../model/release.ts';
 import { type AppState, type AppsState, appsOf, identityOf, specOf, volumesOf } from '../../model/state.ts';
 import type { VolumeState } from '../../model/volume-state.ts';
 import type { Snapshot } from '../model/keeper-api.ts';
@@ -29,7 +31,7 @@ export interface ServerInstance {
   readonly door: number | undefined;
   readonly process: ReleaseProcess;
   /** Sealed. */
-  readonly password: string | undefined;
+  readonly secrets: Release['secrets'];
 }
 
 /** The database that has the volume, or is about to. */
@@ -37,9 +39,9 @@ export function serverOf({ app, name, identity }: DurableVolume): ServerInstance
   const all = Object.entries(app.instances).flatMap(([key, instance]) => {
     const spec = specOf(app, instance.release);
     const process = instance.kind || instance.held ? undefined : spec?.processes[instance.process];
-    const secret = process?.database?.password;
-    if (!process || !secret || instance.host !== identity.host || !volumesOf(app, instance).includes(name)) return [];
-    return [{ key, door: app.doors[instance.process], process, password: spec?.secrets[secret] }];
+    if (!spec || !process || factsOf(process)?.engine !== postgres.name) return [];
+    if (instance.host !== identity.host || !volumesOf(app, instance).includes(name)) return [];
+    return [{ key, door: app.doors[instance.process], process, secrets: spec.secrets }];
   });
   return all[0];
 }
@@ -103,7 +105,8 @@ export function neededLogs(
 ): readonly ReceivedLog[] {
   const { id, generation, log, lost, away, claim, basis } = identity;
   const own = logs.filter((each) => each.id === id);
-  if (lost || away || claim || basis) return own;
+  // The schedule of a new leader may be outdated.
+  if (lost || away || claim || basis || own.some((each) => each.generation > generation)) return own;
   const [present, former] = [true, false].map((isPresent) =>
     own.filter((each) => each.generation === generation && (each.epoch === log?.epoch) === isPresent),
   ) as [ReceivedLog[], ReceivedLog[]];

@@ -7,27 +7,30 @@ import { Readable } from 'node:stream';
 import { Worker } from 'node:worker_threads';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
-import { postgres } from '../../../features/databases/postgres.ts';
 import { LogFolder } from '../../../features/databases/synchronous/log-folder.ts';
 import type { Steering, StreamNews } from '../../../features/databases/synchronous/log-stream.ts';
+import { agentRole } from '../../../features/databases/synchronous/names.ts';
 import { PostgresPrimary } from '../../../features/databases/synchronous/primary.ts';
-import type { Login } from '../../../features/databases/synchronous/session.ts';
+import { roleCall } from '../../../features/databases/synchronous/role.ts';
+import { type Login, stateOf } from '../../../features/databases/synchronous/session.ts';
 import type { ReceiverData } from '../../../features/databases/synchronous/worker.ts';
 import { NewerFormat } from '../../../formats/table.ts';
-import { openSecret } from '../../../lithos/secrets/secret.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
-import { readPrivateKeys } from '../../../ssh/private-key.ts';
+import { runCommand } from '../../host/run-command.ts';
 import type { ReceptionFailure } from '../../model/durability.ts';
 import { containerName } from '../../model/state.ts';
 import { wayTo } from '../../model/ways.ts';
-import { keyFileOf } from '../../setup/keys.ts';
 import type { StorageContext } from '../context.ts';
 import type { Primary } from './guard.ts';
-import { type DurableVolume, keyText, type LogKey, type ServerInstance, serverOf } from './plan.ts';
+import { agentAccounts, precedingAccounts } from './logins.ts';
+import { type DurableVolume, keyText, type LogKey, serverOf } from './plan.ts';
 import type { LogStore, Reception } from './receiver.ts';
 import type { DurabilityPorts } from './shell.ts';
 
-type Context = Pick<StorageContext, 'storageDir' | 'configDir' | 'state' | 'containers' | 'cluster' | 'warn'>;
+type Context = Pick<
+  StorageContext,
+  'storageDir' | 'configDir' | 'state' | 'containers' | 'cluster' | 'keys' | 'tree' | 'warn'
+>;
 
 /** A database that restarts is no problem of its receiver. */
 const quietMs = 60_000;
@@ -44,39 +47,49 @@ export function postgresPorts(context: Context): DurabilityPorts {
   };
 }
 
-/** It keeps the last password, because opening one takes milliseconds. */
-function accounts({ configDir }: Context) {
-  let last: { readonly sealed: string; readonly password: string } | undefined;
-  return ({ app }: DurableVolume, { process, password: sealed = '' }: ServerInstance): Omit<Login, 'host' | 'port'> => {
-    if (last?.sealed !== sealed) {
-      const read = readPrivateKeys(keyFileOf(configDir, 'secrets'));
-      const opened = 'problem' in read ? { reasons: [read.problem] } : openSecret([sealed], read.keys, [app.name]);
-      if ('reasons' in opened) throw new Error(`its password cannot be opened: ${opened.reasons.join('; ')}`);
-      last = { sealed, password: opened.secret };
-    }
-    return { user: process.database?.environ?.POSTGRES_USER ?? 'postgres', password: last.password };
-  };
-}
+/** The role is missing, has another password, or has lost its rights. */
+const loginErrors = ['28P01', '28000', '42501'];
+/** A repair does not help against every refusal. */
+const repairPauseMs = 5_000;
 
 function primaryOf(context: Context): Primary {
-  const [server, accountOf] = [new PostgresPrimary(), accounts(context)];
+  const server = new PostgresPrimary();
+  let lastRepair = { key: '', atMs: 0 };
+
+  async function repairRole(container: string, { port, password }: Login, serves: boolean): Promise<void> {
+    const [key, atMs] = [`${container} ${serves}`, performance.now()];
+    if (key === lastRepair.key && atMs - lastRepair.atMs < repairPauseMs) return;
+    lastRepair = { key, atMs };
+    const command = { words: roleCall(port, password, serves), timeoutMs: 10_000 };
+    const end = await runCommand(context.tree.client(), container, command);
+    if (end.kind === 'ended' && end.code === 0) return;
+    throw new Error(`the role ${agentRole} cannot be created: ${'reason' in end ? end.reason : end.output.trim()}`);
+  }
+
   return {
     async look(volume) {
       const instance = serverOf(volume);
       const name = instance && containerName(volume.app.name, instance.key);
       const { phase, network } = context.containers().find((each) => each.name === name) ?? {};
       const isDraining = network?.door === 'draining';
-      if (!instance || !network || !(isDraining ? server.isConnected : phase === 'running')) {
+      if (!name || !network?.port || !(isDraining ? server.isConnected : phase === 'running')) {
         server.close();
         return null;
       }
-      server.use({ host: network.address, port: network.port ?? postgres.port, ...accountOf(volume, instance) });
+      const login = { host: network.address, port: network.port, ...agentAccounts(context.keys, volume)[0] } as Login;
+      server.use(login);
       if (isDraining && (await server.leaveIfLast())) return null;
-      const { hasWaiters, ...report } = await server.look(volume.identity.log?.epoch ?? 0);
-      return { ...report, isReachable: hasWaiters || network.door === 'open', isEnding: isDraining };
+      const [epoch, isOpen] = [volume.identity.log?.epoch ?? 0, network.door === 'open'];
+      const { hasWaiters, ...report } = await server.look(epoch).catch(async (error) => {
+        if (!loginErrors.includes(stateOf(error) ?? '')) throw error;
+        await repairRole(name, login, isOpen);
+        return server.look(epoch);
+      });
+      return { ...report, isReachable: hasWaiters || isOpen, isEnding: isDraining };
     },
     await: (epoch) => server.await(epoch),
     barrier: (epoch) => server.barrier(epoch),
+    evict: () => server.evict(),
     close: () => server.close(),
   };
 }
@@ -121,7 +134,7 @@ function logStore(context: Context): LogStore {
 }
 
 function reception(context: Context, program: string, workerData: ReceiverData, onChange: () => void): Reception {
-  const accountOf = accounts(context);
+  let isUnheard = false;
   let worker: Worker | null = null;
   let failure: ReceptionFailure | undefined;
   let trouble: { readonly reason: string; readonly sinceMs: number } | undefined;
@@ -134,9 +147,10 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     const started = new Worker(program, { eval: true, workerData, resourceLimits: { maxYoungGenerationSizeMb: 4 } });
     started.on('message', (news: StreamNews) => {
       if (news.kind === 'disconnected') return note(news.reason);
-      trouble = undefined;
       if (news.kind === 'failed') failure = news.why;
-      if (news.kind !== 'connected') onChange();
+      if (news.kind === 'unheard' || news.kind === 'connected') isUnheard = news.kind === 'unheard';
+      if (!isUnheard) trouble = undefined;
+      onChange();
     });
     started.on('error', (error) => {
       context.warn(`the receiver of a log has failed: ${errorText(error)}`);
@@ -147,22 +161,21 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     return started;
   }
 
-  function loginFor(volume: DurableVolume): Login | null {
+  function loginsFor(volume: DurableVolume): readonly Login[] {
     const [instance, state] = [serverOf(volume), context.state()];
     const way = state && wayTo(state, context.cluster.self.hostname, volume.identity.host);
-    try {
-      if (instance?.door !== undefined && way)
-        return { host: way.address, port: instance.door, ...accountOf(volume, instance) };
+    const port = instance?.door;
+    if (!instance || port === undefined || !way) {
       trouble = undefined;
-    } catch (error) {
-      note(errorText(error));
+      return [];
     }
-    return null;
+    const accounts = [...agentAccounts(context.keys, volume), ...precedingAccounts(context, volume, instance)];
+    return accounts.map((account) => ({ host: way.address, port, ...account }));
   }
 
   return {
     steer(volume, base) {
-      const steering: Steering = { login: loginFor(volume), base };
+      const steering: Steering = { logins: loginsFor(volume), base };
       if (JSON.stringify(steering) === last) return;
       worker ??= start();
       worker.postMessage(steering);
@@ -170,6 +183,9 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     },
     get failure() {
       return failure;
+    },
+    get isUnheard() {
+      return isUnheard;
     },
     get problem() {
       return trouble && performance.now() - trouble.sinceMs >= quietMs ? trouble.reason : undefined;

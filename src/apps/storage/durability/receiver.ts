@@ -23,6 +23,8 @@ export interface Reception {
   /** It may delete the log before the end of `base`. */
   steer(volume: DurableVolume, base: SnapshotLog | null): void;
   readonly failure: ReceptionFailure | undefined;
+  /** The database has not answered for several seconds. */
+  readonly isUnheard: boolean;
   /** Why it has not been connected for a while. */
   readonly problem: string | undefined;
   /** It acknowledges nothing after this has resolved. */
@@ -49,7 +51,7 @@ export interface ReceiverOptions {
   readonly wake: () => void;
 }
 
-type ReceiverFacts = Pick<LogFacts, 'received' | 'failed'>;
+type ReceiverFacts = Pick<LogFacts, 'received' | 'failed' | 'unheard'>;
 
 export class Receiver {
   readonly #options: ReceiverOptions;
@@ -119,7 +121,12 @@ export class Receiver {
     // The position of the last acknowledgement may not outlast a power cut.
     const hasAcknowledged = (found?.acknowledged ?? 0) > 0 || volume.identity.log?.state === 'synchronous';
     const isReceived = found !== undefined && hasAcknowledged && continues(found, base) && why !== 'damaged';
-    return { received: isReceived ? key.epoch : undefined, failed: why && { epoch: key.epoch, why } };
+    return {
+      received: isReceived ? key.epoch : undefined,
+      failed: why && { epoch: key.epoch, why },
+      // One that has given up hears nothing either, and commits wait for it.
+      unheard: why !== undefined || known?.isUnheard ? key.epoch : undefined,
+    };
   }
 
   async #stop(key: string): Promise<void> {

@@ -1,5 +1,8 @@
 import * as v from 'valibot';
 import { table, whole } from '../../../base/schema.ts';
 
-/** `released-logs.json`, by the id of a volume: the last released epoch. All earlier ones count as released too. */
-export const releasedSchema = table(v.string(), whole(Number.MIN_SAFE_INTEGER));
+/**
+ * `released-logs.json`. The id of a volume has its last released epoch; all earlier ones count as released too. `ID sealed` has
+ * its last sealed epoch, and `ID sealed for` the generation that continues that one.
+ */
+export const ballotsSchema = table(v.string(), whole(Number.MIN_SAFE_INTEGER));

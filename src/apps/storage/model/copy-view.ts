@@ -7,7 +7,7 @@ import type { CopyView, StorageView } from '../../model/api.ts';
 import { mayRun } from '../../model/presence.ts';
 import { type AppState, type AppsState, identityOf, storageOf } from '../../model/state.ts';
 import type { MoveState, VolumeState } from '../../model/volume-state.ts';
-import { durabilityView } from './durability-view.ts';
+import { durabilityView, failsOver } from './durability-view.ts';
 import type { HostNotes } from './host-notes.ts';
 
 export interface StorageWarning {
@@ -41,7 +41,7 @@ export function storageViews(
     return {
       name,
       host,
-      failover: storageOf(app, name)?.failover ?? 'manual',
+      failover: identity && failsOver(identity) ? 'auto' : 'manual',
       copies: Object.entries(copies).map(copyOn),
       hint: identity === undefined ? null : shortfall(state, app, name, identity),
       moving: moving === undefined ? null : movingView(moving, sent[moving.to]?.bytes ?? 0),

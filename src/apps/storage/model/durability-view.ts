@@ -1,7 +1,13 @@
-// What people are told about the key `durability`.
+// What people are told about synchronous commits.
 import type { DurabilityView } from '../../model/api.ts';
 import type { LogEnd, LogState } from '../../model/durability.ts';
 import { type AppState, identityOf, volumesOf } from '../../model/state.ts';
+import type { VolumeState } from '../../model/volume-state.ts';
+
+/** Whether the volume is meant to continue on another host without the operator. */
+export function failsOver({ log, lease }: Pick<VolumeState, 'log' | 'lease'>): boolean {
+  return log === undefined || log.state === 'ending' ? lease !== undefined : !log.manual;
+}
 
 export function durabilityView(log: LogState | undefined): DurabilityView | undefined {
   if (log === undefined || log.state === 'ending') return undefined;
@@ -21,7 +27,7 @@ const ends: Readonly<Record<LogEnd, string>> = {
   full: 'has no room for the log',
   gap: 'has missed a part of the log',
   damaged: 'has lost a part of the log',
-  refused: 'cannot log in: pg_hba.conf must admit the superuser to the database postgres from other hosts',
+  refused: 'cannot log in: pg_hba.conf must admit the role stellwerk_agent to the database postgres from other hosts',
   sealed: 'has begun a failover that was taken back',
 };
 
@@ -39,7 +45,8 @@ export interface LogWarning {
 }
 
 function causeOf({ host, waiting, ended, state, lax }: LogState): string {
-  if (lax) return 'A setting of the server switches off synchronous_commit or fsync; remove it with ALTER SYSTEM RESET';
+  if (lax)
+    return 'A setting of the server switches off synchronous_commit or fsync, or sets synchronous_standby_names. Remove it, or write "durability: off"';
   const next =
     host === undefined
       ? 'No other host with a current copy can take over yet'

@@ -134,9 +134,11 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
   const identity = identityOf(app, volume);
   const holders = Object.values(app.instances).filter((each) => volumesOf(app, each).includes(volume));
   const releases = [app.release, ...holders.map(({ release }) => release)];
-  const isAutomatic = releases.every((release) => specOf(app, release)?.storage?.[volume]?.failover === 'auto');
+  const log = identity?.log?.state === 'ending' ? undefined : identity?.log;
+  const isAutomatic = log
+    ? !log.manual
+    : releases.every((release) => specOf(app, release)?.storage?.[volume]?.failover === 'auto');
   const ways = waysOut({ app, volume, subject: `${app.name}/${volume}`, isAway: true }, evidence);
-  const log = identity?.log;
   const isAccepted = ({ kind, host }: (typeof ways)[number]): boolean =>
     log
       ? log.state === 'synchronous' && log.host === host && (kind === 'copy' || kind === 'older-copy')

@@ -91,20 +91,10 @@ export function outlasted(votes: ReadonlyMap<string, Vote>, ends: ReadonlyMap<st
 export function proposed(
   state: AppsState | null,
   { hostId, leases, renewals = [] }: LeaseRequest,
-  leader: { readonly ballot: readonly string[]; readonly barred: readonly string[] },
+  ownBallot: readonly string[],
 ): readonly string[] {
-  return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) => {
-    const isRenewal = leases[volume] === lease && renewals.includes(volume) && !leader.barred.includes(volume);
-    return isRenewal || leader.ballot.includes(volume) ? volume : [];
-  });
-}
-
-/** The volumes whose failover rests on a log that this host has released. `released` takes the id of a volume. */
-export function baseless(state: AppsState | null, released: (id: string) => number): readonly string[] {
-  return Object.values(state?.apps ?? {}).flatMap((app) =>
-    Object.entries(app.identities).flatMap(([name, { id, basis }]) =>
-      basis !== undefined && released(id) >= basis.epoch ? `${app.name}/${name}` : [],
-    ),
+  return Object.entries(leasesOf(state, hostId)).flatMap(([volume, lease]) =>
+    (leases[volume] === lease && renewals.includes(volume)) || ownBallot.includes(volume) ? volume : [],
   );
 }
 

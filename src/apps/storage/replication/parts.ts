@@ -4,8 +4,8 @@ import type { AppFacts } from '../../model/host-facts.ts';
 import { siteOfTarget } from '../../model/standby.ts';
 import type { AppsState } from '../../model/state.ts';
 import { stepGuard } from '../durability/guard-step.ts';
-import { stepRelease } from '../durability/releases.ts';
 import { Durability, type DurabilityPorts } from '../durability/shell.ts';
+import { stepRelease, stepSeal } from '../durability/vote-step.ts';
 import { HostStorage } from '../host-storage.ts';
 import type { Keeper } from '../model/keeper-api.ts';
 import { Inbox } from './inbox/shell.ts';
@@ -16,7 +16,7 @@ import { Outbox, type OutboxOptions } from './outbox/shell.ts';
 import { Sender } from './sender/shell.ts';
 import { stepSender } from './sender/step.ts';
 
-export interface ReplicationPorts extends Omit<LeaseOptions, 'steps' | 'released'>, OutboxOptions, DurabilityPorts {
+export interface ReplicationPorts extends Omit<LeaseOptions, 'steps'>, OutboxOptions, DurabilityPorts {
   readonly keeper: Keeper;
   readonly state: () => AppsState | null;
   /** Whether a leader has confirmed the state. */
@@ -35,6 +35,7 @@ export const replicationSteps = {
   voter: stepVoter,
   guard: stepGuard,
   release: stepRelease,
+  seal: stepSeal,
 };
 
 /** The caller repeats the passes of `storage` and `leaseManager`, and tells `durability` of each schedule. Tests of the simulation's checks pass broken steps. */
@@ -65,7 +66,7 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     },
     onChange: wake,
   });
-  const durability = new Durability({ ...ports, steps, hostId, leaseManager: () => leaseManager });
+  const durability = new Durability({ ...ports, steps, hostId });
   const storage = new HostStorage({
     keeper,
     receiver: durability.receiver,
@@ -78,16 +79,12 @@ export function replicationParts(ports: ReplicationPorts, steps = replicationSte
     onChange,
     wake,
   });
-  const leaseManager: LeaseManager = new LeaseManager({
-    ...ports,
-    steps,
-    released: (id) => durability.releases.of(id),
-  });
+  const leaseManager = new LeaseManager({ ...ports, steps });
   return {
     storage,
     leaseManager,
     durability,
-    routes: [inbox.route, ...outbox.routes, ...leaseManager.routes, durability.releases.route],
+    routes: [inbox.route, ...outbox.routes, ...leaseManager.routes, durability.votes.route],
     stop(): void {
       inbox.stop();
       sender.stop();

@@ -86,6 +86,7 @@ export function startReplication(context: StorageContext) {
     list: () => storage.list,
     notes: () => storage.notes(),
     mayStart: (state: AppsState): boolean => storage.mayStart(state),
+    isFenced: (volume: string): boolean => durability.isFenced(volume),
     wake,
     facts: (): Pick<AppFacts, 'keeper' | 'leases' | 'logs'> => ({
       keeper: storage.facts,

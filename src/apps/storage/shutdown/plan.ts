@@ -2,19 +2,21 @@
 import { type AppsState, appsOf } from '../../model/state.ts';
 import { ownIdentities } from '../claims.ts';
 import type { CopyNotes } from '../host-storage.ts';
+import { failsOver } from '../model/durability-view.ts';
 import { type Containers, containersOf } from '../model/users.ts';
 
 /** Providers cut the power a few minutes after they have asked for a shutdown, some after 90 s. */
 export const limitsMs = { answer: 20_000, handover: 60_000, copy: 60_000, failingCopy: 15_000 } as const;
 
-/** Whether a volume with `failover: auto` is about to leave the host, or any move has stopped its programs. */
+/** Whether a volume that fails over is about to leave the host, or any move has stopped its programs. */
 export function awaitsHandover(state: AppsState | null, hostId: string, waitedMs: number): boolean {
   const isLeaving = appsOf(state).some(({ identities }) =>
     Object.values(identities).some(
-      ({ moving, lease }) => moving && state?.hosts[moving.from]?.id === hostId && (lease || moving.phase !== 'copy'),
+      ({ moving, ...identity }) =>
+        moving && state?.hosts[moving.from]?.id === hostId && (failsOver(identity) || moving.phase !== 'copy'),
     ),
   );
-  const mayLeave = ownIdentities(state, hostId).some(({ identity }) => identity.lease && identity.copies);
+  const mayLeave = ownIdentities(state, hostId).some(({ identity }) => failsOver(identity) && identity.copies);
   // A cluster without a leader never answers.
   const isAnswered = Object.values(state?.hosts ?? {}).some(({ id, shutting_down }) => id === hostId && shutting_down);
   return waitedMs < limitsMs.handover && (isLeaving || (mayLeave && !isAnswered && waitedMs < limitsMs.answer));

@@ -10,8 +10,8 @@ import { receiverName } from './names.ts';
 import { closeSession, type Login, openSession, stateOf } from './session.ts';
 
 export interface Steering {
-  /** Null: the database does not run. */
-  readonly login: Login | null;
+  /** It takes the next one after a wrong password. Empty: the database does not run. */
+  readonly logins: readonly Login[];
   /** Where the log of the copy on this host ends. Null: there is no such copy. */
   readonly base: (LogIdentity & { readonly end: number }) | null;
 }
@@ -20,14 +20,21 @@ export type StreamNews =
   /** It has begun to acknowledge. */
   | { readonly kind: 'acknowledging' }
   | { readonly kind: 'disconnected'; readonly reason: string }
+  /** The server has answered, for the first time in a session or after `unheard`. */
   | { readonly kind: 'connected' }
+  | { readonly kind: 'unheard' }
   | { readonly kind: 'failed'; readonly why: LogFailure['why'] };
 
 const retryMs = 500;
 /** The server asks for a sign of life after half of this time. */
 const senderTimeoutMs = 10_000;
+/** An idle server sends nothing, so it is asked after this time. */
+const askMs = 2_000;
+/** Gossip needs about as long to lose a host. */
+const unheardMs = 6_000;
+const wrongPassword = '28P01';
 const segmentRemoved = '58P01';
-/** No rule admits the login, or its database is gone. A wrong password is not among them, because it passes with a restart. */
+/** No rule admits the login, or its database is gone. A wrong password is not among them, because the holder sets it. */
 const refusals = ['28000', '3D000'];
 const messages = { data: 0x77, status: 0x72 } as const;
 const dataHeaderBytes = 25;
@@ -44,16 +51,27 @@ function statusMessage(written: number, flushed: number): Buffer {
   return message;
 }
 
+/** Its flag asks the server for an answer. */
+function question(written: number, flushed: number): Buffer {
+  return statusMessage(written, flushed).fill(1, 33);
+}
+
 export class LogStream {
   readonly #folder: LogFolder;
   readonly #epoch: number;
   readonly #tell: (news: StreamNews) => void;
-  #steering: Steering = { login: null, base: null };
+  #steering: Steering = { logins: [], base: null };
   #client: Client | undefined;
   #onSteer: (() => void) | undefined;
   /** The server may still have the log since the copy. Then no further transfer is needed. */
   #triesBase = true;
   #isStopped = false;
+  #refusals = 0;
+  #isHeard = false;
+  readonly #unheard = setTimeout(() => {
+    this.#isHeard = false;
+    this.#tell({ kind: 'unheard' });
+  }, unheardMs);
 
   constructor(folder: LogFolder, epoch: number, tell: (news: StreamNews) => void) {
     [this.#folder, this.#epoch, this.#tell] = [folder, epoch, tell];
@@ -66,6 +84,7 @@ export class LogStream {
 
   stop(): void {
     this.#isStopped = true;
+    clearTimeout(this.#unheard);
     if (this.#client !== undefined) closeSession(this.#client);
   }
 
@@ -73,8 +92,11 @@ export class LogStream {
   async run(): Promise<void> {
     while (!this.#isStopped) {
       try {
-        if (this.#steering.login !== null) await this.#session(this.#steering.login);
+        const { logins } = this.#steering;
+        const login = logins[this.#refusals % logins.length];
+        if (login !== undefined) await this.#session(login);
       } catch (error) {
+        if (stateOf(error) === wrongPassword) this.#refusals++;
         const why = this.#failureOf(error);
         if (why !== undefined) return this.#tell({ kind: 'failed', why });
         this.#tell({ kind: 'disconnected', reason: errorText(error) });
@@ -131,9 +153,12 @@ export class LogStream {
   #stream(client: Client, writer: LogWriter, silence: NodeJS.Timeout): Promise<void> {
     const connection = client.connection as CopyConnection;
     let [isDue, hasEnded, hasData, wasAcknowledging] = [false, false, false, false];
+    let flushed = 0;
+    const asking = setTimeout(() => connection.sendCopyFromChunk(question(writer.written, flushed)), askMs);
     return new Promise((_, reject) => {
       const end = (error: unknown): void => {
         hasEnded = true;
+        clearTimeout(asking);
         reject(error);
       };
       const guarded = (work: () => void): void => {
@@ -147,7 +172,8 @@ export class LogStream {
         const [position, { base }] = [writer.flush(), this.#steering];
         const isAcknowledging = base !== null && isSameLog(base, writer.log) && base.end >= writer.start;
         if (isAcknowledging) writer.noteAcknowledged(position);
-        connection.sendCopyFromChunk(statusMessage(position, isAcknowledging ? position : 0));
+        flushed = isAcknowledging ? position : 0;
+        connection.sendCopyFromChunk(statusMessage(position, flushed));
         if (isAcknowledging && !wasAcknowledging) this.#tell({ kind: 'acknowledging' });
         // The server would keep counting on the last position.
         if (wasAcknowledging && !isAcknowledging) throw new Error('this host has no copy that the log continues');
@@ -159,9 +185,9 @@ export class LogStream {
         isDue = true;
       };
       const take = (message: Buffer): void => {
-        silence.refresh();
-        if (!hasData) this.#tell({ kind: 'connected' });
-        hasData = true;
+        for (const timer of [silence, asking, this.#unheard]) timer.refresh();
+        if (!hasData || !this.#isHeard) this.#tell({ kind: 'connected' });
+        [hasData, this.#isHeard] = [true, true];
         if (message[0] === messages.data)
           writer.write(Number(message.readBigUInt64BE(1)), message.subarray(dataHeaderBytes));
         answerSoon();
@@ -172,10 +198,7 @@ export class LogStream {
           if (base !== null && isSameLog(base, writer.log)) writer.trim(base.end);
           if (hasData) answerSoon();
         });
-      // An idle server sends nothing until it is asked. The flag asks.
-      connection.once('replicationStart', () =>
-        connection.sendCopyFromChunk(statusMessage(writer.written, 0).fill(1, 33)),
-      );
+      connection.once('replicationStart', () => connection.sendCopyFromChunk(question(writer.written, 0)));
       const command = `START_REPLICATION PHYSICAL ${positionText(writer.written)} TIMELINE ${writer.log.timeline}`;
       const stopped = (): void => end(new Error('the server has ended the stream'));
       client.query({

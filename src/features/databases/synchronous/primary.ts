@@ -16,10 +16,13 @@ const name = 'stellwerk';
 const tooManyConnections = '53300';
 const queryMs = 10_000;
 const awaitedEpoch = `substring(current_setting('synchronous_standby_names') FROM '${receiverPattern}')`;
+const overridden = "SELECT FROM pg_settings WHERE name = 'synchronous_standby_names' AND source = 'command line'";
 
 export class PostgresPrimary {
   #login: Login | undefined;
   #client: Client | undefined;
+  /** An option of the server hides our setting. */
+  #isOverridden = false;
 
   /** Another login, as after a restart, gets another connection. */
   use(login: Login): void {
@@ -35,13 +38,14 @@ export class PostgresPrimary {
     const row = await this.#ask(`SELECT ${awaitedEpoch} AS awaited, pg_current_wal_flush_lsn()::text AS position,
 (SELECT max(flush_lsn)::text FROM pg_stat_replication WHERE application_name = '${receiverName(epoch)}') AS received,
 EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = 'SyncRep') AS waiters,
-current_setting('synchronous_commit') IN ('off', 'local') OR current_setting('fsync') = 'off' AS lax`);
+current_setting('synchronous_commit') IN ('off', 'local') OR current_setting('fsync') = 'off'
+OR current_setting('synchronous_standby_names') <> '' AND ${awaitedEpoch} IS NULL AS lax`);
     return {
       awaited: row.awaited === null ? null : Number(row.awaited),
       position: parsePosition(`${row.position}`),
       received: row.received === null ? null : parsePosition(`${row.received}`),
       hasWaiters: row.waiters === true,
-      isLax: row.lax === true,
+      isLax: row.lax === true || this.#isOverridden,
     };
   }
 
@@ -83,6 +87,12 @@ WHERE client_addr IS NOT NULL AND pid <> pg_backend_pid() AND application_name !
     return true;
   }
 
+  /** The commands of Stellwerk connect through loopback. */
+  async evict(): Promise<void> {
+    await this.#ask(`SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+WHERE client_addr <> '127.0.0.1' AND pid <> pg_backend_pid() AND application_name !~ '${receiverPattern}'`);
+  }
+
   close(): void {
     if (this.#client !== undefined) closeSession(this.#client);
     this.#client = undefined;
@@ -98,8 +108,10 @@ WHERE client_addr IS NOT NULL AND pid <> pg_backend_pid() AND application_name !
   }
 
   async #ask(sql: string): Promise<Readonly<Record<string, unknown>>> {
+    const isNew = this.#client === undefined;
     this.#client ??= await this.#open({ queryMs });
     try {
+      if (isNew) this.#isOverridden = (await this.#client.query(overridden)).rows.length > 0;
       return (await this.#client.query(sql)).rows[0] ?? {};
     } catch (error) {
       this.close();

@@ -1,4 +1,4 @@
-// The connections of agents to a PostgreSQL with `durability`.
+// The connections of agents to a PostgreSQL with synchronous commits.
 import { Client, type ClientConfig, type QueryConfig } from 'pg';
 
 export interface Login {
@@ -9,7 +9,13 @@ export interface Login {
 }
 
 /** The defaults of the database must neither end these sessions nor fill its log with their statements. */
-const usual = ['statement_timeout=0', 'log_statement=none', 'log_duration=off', 'log_min_duration_statement=-1'];
+const usual = [
+  'statement_timeout=0',
+  'default_transaction_read_only=off',
+  'log_statement=none',
+  'log_duration=off',
+  'log_min_duration_statement=-1',
+];
 /** Older servers refuse these as options. */
 const laterLimits = "'idle_session_timeout', 'transaction_timeout'";
 const connectMs = 3_000;

@@ -19,6 +19,7 @@ describe('durability under partitions, lost receivers and holders, and changes o
       expect.arrayContaining([
         'whole failover',
         'failover taken back',
+        'fenced server',
         'move',
         'received commit',
         'unprotected commit',

@@ -10,7 +10,6 @@ import type { AppsState } from '../../../model/state.ts';
 import type { ReplicationClock } from '../clock.ts';
 import { replicationContract as contract } from '../contract.ts';
 import {
-  baseless,
   contested,
   granted,
   type LeaseRequest,
@@ -42,8 +41,6 @@ export interface LeaseOptions {
   readonly tree: () => Pick<TreeClient, 'extendLeases'>;
   /** Keeps the votes across a restart. Both calls throw if they fail, and a write is durable. */
   readonly votesFile: { read(): string; write(text: string): void };
-  /** The last epoch of a volume's log that this host has released. It takes the id of the volume. */
-  readonly released: (id: string) => number;
   readonly onChange: () => void;
 }
 
@@ -72,16 +69,11 @@ export class LeaseManager {
     return this.#holder.problems;
   }
 
-  /** The last lease of the volume for which this host has voted. */
-  votedLease(volume: string): string | undefined {
-    return this.#votes.get(volume)?.lease;
-  }
-
   /**
    * Votes for those of these leases that outlast a stored vote for another one. After a boot, this host would otherwise wait for
    * 45 s, and the loss of a further host in that time would stop the programs. It never rejects.
    */
-  async catchUp({ hostId, leases: given }: LeaseRequest): Promise<void> {
+  async #catchUp({ hostId, leases: given }: LeaseRequest): Promise<void> {
     const { peers, clock } = this.#options;
     const request = { hostId, leases: contested(this.#votes, given) };
     if (Object.keys(request.leases).length === 0) return;
@@ -167,11 +159,11 @@ export class LeaseManager {
 
   /** It answers as soon as a majority has voted, so a lost host does not delay it. */
   async #grant(request: LeaseRequest): Promise<readonly string[]> {
-    const { peers, state, released } = this.#options;
+    const { peers, state } = this.#options;
     if (peers.leadership().role !== 'leader') return [];
     await this.#catchUpOnRenewals(request);
     const own = this.#consider(request).ballot;
-    const volumes = proposed(state(), request, { ballot: own, barred: baseless(state(), released) });
+    const volumes = proposed(state(), request, own);
     const voters = volumes.length === 0 ? [] : votersOf(state());
     const ballots: (readonly string[])[] = [];
     const result = (): readonly string[] => granted(volumes, ballots, voters.length);
@@ -195,13 +187,13 @@ export class LeaseManager {
   }
 
   #catchUpOnRenewals(request: LeaseRequest): Promise<void> {
-    return this.catchUp(limitedTo(request, request.renewals ?? []));
+    return this.#catchUp(limitedTo(request, request.renewals ?? []));
   }
 
   /** How this host would vote now. */
   #consider(request: LeaseRequest, settled: readonly string[] = []): VoterStep {
-    const { steps, clock, state, released } = this.#options;
-    const event = { schedule: state(), request, barred: baseless(state(), released), settled };
+    const { steps, clock, state } = this.#options;
+    const event = { schedule: state(), request, settled };
     return steps.voter(this.#votes, event, clock.nowMs());
   }
 

@@ -105,17 +105,13 @@ export interface VoterStep {
 interface VoterEvent {
   readonly schedule: AppsState | null;
   readonly request: LeaseRequest;
-  /** These volumes get no new lease. */
-  readonly barred?: readonly string[];
   /** Their holder has a valid lease, so the former one has ended. A majority has just renewed it, or it outlasts the last vote. */
   readonly settled?: readonly string[];
 }
 
 export function stepVoter(before: Votes, event: VoterEvent, nowMs: number): VoterStep {
-  const { schedule, request, barred = [], settled = [] } = event;
-  const ballot = approved(schedule, before, request, nowMs, settled).filter(
-    (volume) => !barred.includes(volume) || before.get(volume)?.lease === request.leases[volume],
-  );
+  const { schedule, request, settled = [] } = event;
+  const ballot = approved(schedule, before, request, nowMs, settled);
   const votes = new Map(before);
   for (const volume of ballot) votes.set(volume, { lease: request.leases[volume] as string, atMs: nowMs });
   if (ballot.every((volume) => before.get(volume)?.lease === request.leases[volume]))
