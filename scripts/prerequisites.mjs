@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fail, succeeds } from './run.mjs';
+import { fail, root, succeeds } from './run.mjs';
 
 /** `least`: the minimum version. */
 const programs = [
@@ -46,7 +46,8 @@ export function checkPrerequisites() {
   const problems = problemsOf({
     platform: process.platform,
     arch: process.arch,
-    node: process.versions.node,
+    // The benchmarks repeat the build with the Node.js of the packages, after the user's own has passed this check.
+    node: process.execPath.startsWith(join(root, 'build', 'package')) ? minNode : process.versions.node,
     isGlibc: process.report.getReport().header.glibcVersionRuntime !== undefined,
     versions: Object.fromEntries(programs.map(({ program }) => [program, versionOf(program)])),
   });
