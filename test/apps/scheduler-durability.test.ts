@@ -366,7 +366,7 @@ describe('durability', () => {
   it('ends only when the database has stopped waiting', async () => {
     const { cluster, holder } = await protectedCluster();
     cluster.reports.set(holder, { confirmed: undefined });
-    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'next', storage('off'))));
+    await cluster.round(cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'next', storage('off') as object)));
     await cluster.pass(8);
     expect([cluster.log.state, waitingOf(cluster.app!, ['data'])]).toEqual(['ending', 'never']);
     cluster.reports.clear();

@@ -470,7 +470,7 @@ const volume = record<VolumeState>({
       done: optional(mark),
     }),
   ),
-  stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, cause: reason, at: number })),
+  stayed: optional(record<At<VolumeState, 'stayed'>>({ to: text, text, cause: reason, at: number, hurried: flag })),
   recovered: optional(record<At<VolumeState, 'recovered'>>({ from: text, up_to: number, at: number, whole: flag })),
   lease: optional(text),
   unused_lease: optional(text),

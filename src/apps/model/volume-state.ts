@@ -152,8 +152,14 @@ export interface VolumeState extends VolumeIdentity {
   readonly unstopped?: Readonly<Record<string, Mark>>;
   /** The move with its data that is under way. */
   readonly moving?: MoveState;
-  /** Why the last move has failed. */
-  readonly stayed?: { readonly to: string; readonly text: string; readonly cause: Cause; readonly at: number };
+  /** Why the last move has failed. `hurried` is that of the move. */
+  readonly stayed?: {
+    readonly to: string;
+    readonly text: string;
+    readonly cause: Cause;
+    readonly at: number;
+    readonly hurried?: true;
+  };
   /** This generation began with a copy, which had the writes on the host `from` until `up_to`. `whole`: its log has added all later commits. */
   readonly recovered?: { readonly from: string; readonly up_to: number; readonly at: number; readonly whole?: true };
   /** With `failover: auto`: the name of its lease. It changes when the former holder may not have stopped. */

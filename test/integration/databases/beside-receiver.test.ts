@@ -15,7 +15,7 @@ async function started(): Promise<LocalServer> {
   onTestFinished(() => server.stop());
   await server.start();
   server.env.POSTGRES_DB = 'postgres';
-  await server.sql("CREATE TABLE t AS SELECT 1 AS a; CREATE ROLE stellwerk SUPERUSER LOGIN PASSWORD 'secret'");
+  await server.sql("CREATE TABLE t AS SELECT 1 AS a; CREATE ROLE stellwerk_agent SUPERUSER LOGIN PASSWORD 'secret'");
   return server;
 }
 
@@ -30,7 +30,7 @@ describe.each(installed(postgres))('$title with a receiver of its log', { timeou
     const system = await server.sql('SELECT system_identifier FROM pg_control_system()');
     const end = parsePosition(await server.sql('SELECT pg_current_wal_flush_lsn()'));
     const stream = new LogStream(new LogFolder(join(server.folder, 'received', 'log')), 0, () => {});
-    const login = { host: '127.0.0.1', port: server.port, user: 'stellwerk', password: 'secret' };
+    const login = { host: '127.0.0.1', port: server.port, user: 'stellwerk_agent', password: 'secret' };
     stream.steer({ login, base: { system, timeline: 1, segmentBytes: 2 ** 24, end } });
     const ended = stream.run();
     onTestFinished(() => {

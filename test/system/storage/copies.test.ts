@@ -2,14 +2,12 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { stringify } from 'yaml';
 import type { EventsAnswer } from '../../../src/agent/events/api.ts';
 import { ensureText } from '../../../src/apps/setup/files.ts';
 import { damageOn } from '../../../src/apps/storage/model/damage-view.ts';
 import { mountPool, poolFileOf } from '../../../src/apps/storage/pool/pool.ts';
-import { limitsMs } from '../../../src/apps/storage/shutdown/plan.ts';
 import { bootClockMs } from '../../../src/lithos/tree/leases.ts';
 import { postgresVersion, writeImage } from '../../soak/apps/project.ts';
 import type { AppHost } from '../../support/cluster/app-host.ts';
@@ -334,8 +332,6 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
 
     step('moves to its copy before a shutdown with failover: auto', async () => {
       await deploy({ storage: { data: { failover: 'auto' } } });
-      // The scheduler begins no handover so soon after a move that has failed.
-      await sleep(Math.max(0, ((await volume()).stayed?.at ?? 0) + limitsMs.handover - Date.now()));
       await copied();
       const host = await home();
       await shutDown(host);

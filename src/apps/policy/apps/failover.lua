@@ -137,7 +137,7 @@ local function hand_over(round, app, spec, first)
   local names = func.filter(group.volumes, function(name) return app.volumes[name] ~= nil end)
   for _, name in ipairs(names) do
     local identity = app.identities[name]
-    if identity.moving or identity.stayed and not round:reached(identity.stayed.at + handover_ms) then return end
+    if identity.moving or identity.stayed and identity.stayed.hurried and not round:reached(identity.stayed.at + handover_ms) then return end
   end
   if app.removing or transfer.obstacle(round, app, names) then return end
   for name, state in pairs(app.identities[first].copies or {}) do

@@ -95,7 +95,7 @@ function transfer.cancel(round, app, names, text, code)
       stored.note_former(identity, target_id, 'diverged')
     end
     if moving then
-      identity.moving, identity.stayed = nil, { to = moving.to, text = text, cause = { code = code or 'cancelled' }, at = round.now }
+      identity.moving, identity.stayed = nil, { to = moving.to, text = text, cause = { code = code or 'cancelled' }, at = round.now, hurried = moving.hurried }
       round:note(app, ('the volume "%s" stays on %s: %s'):format(name, moving.from, text))
     end
   end

@@ -1948,7 +1948,7 @@
 ---@field unstopped? table<string, Mark>
 --- The move with its data that is under way.
 ---@field moving? MoveState
---- Why the last move has failed.
+--- Why the last move has failed. `hurried` is that of the move.
 ---@field stayed? VolumeState.stayed
 --- This generation began with a copy, which had the writes on the host `from` until `up_to`. `whole`: its log has added all later commits.
 ---@field recovered? VolumeState.recovered
@@ -1989,6 +1989,7 @@
 ---@field text string
 ---@field cause Cause
 ---@field at number
+---@field hurried? true
 
 ---@class VolumeStorage
 --- The number of other hosts with a copy. Absent: 1.
