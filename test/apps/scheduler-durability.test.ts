@@ -26,7 +26,7 @@ class Durable extends PoolCluster {
       machine.facts = () => {
         const { log, host, basis, away } = appsStateOf(machine.schedule)?.apps.shop?.identities?.data ?? {};
         const own = {
-          ...(basis && { sealed: basis.epoch, won: basis.won }),
+          ...(basis && { sealed: basis.epoch, promoted: basis.epoch, won: basis.won }),
           ...(host === machine.name && { confirmed: log?.epoch }),
           ...(log?.host === machine.name && { received: log.epoch, unheard: away && log.epoch }),
         };

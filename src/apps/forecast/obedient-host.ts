@@ -46,7 +46,14 @@ export function obeyed(host: string, facts: AppFacts, applied: Applied): AppFact
         stored[key] = { snapshots: '', ...stored[key], ...more };
       };
       const { log, basis, away } = identity;
-      if (log) logs[key] = { ...logs[key], unheard: away && log.epoch, sealed: basis?.epoch, won: basis?.won };
+      if (log)
+        logs[key] = {
+          ...logs[key],
+          unheard: away && log.epoch,
+          sealed: basis?.epoch,
+          promoted: basis?.epoch,
+          won: basis?.won,
+        };
       if (inspection && stored[key]) report({ inspected: inspection.token });
       if (moving?.from === host && moving.phase !== 'promote')
         report({ sent: { token: moving.token, phase: moving.phase, snapshot: 'forecast', used: volumes[key]?.used } });

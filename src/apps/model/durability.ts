@@ -89,5 +89,7 @@ export interface LogFacts {
   readonly received?: number | undefined;
   /** Of the receiver: the database has not answered it for several seconds. */
   readonly unheard?: number | undefined;
+  /** Of the receiver: it has prepared the volume for the start after a failover. */
+  readonly promoted?: number | undefined;
   readonly failed?: { readonly epoch: number; readonly why: ReceptionFailure } | undefined;
 }

@@ -138,6 +138,8 @@ export class HostStorage {
     for (const { volume, ...request } of due) {
       try {
         await keeper.promote(volume, { ...request, snapshot: await receiver.complete(volume, request.snapshot) });
+        // The database waits for this pass, so its log can leave the pool without a restart. The keeper reports a failure.
+        if (identityAt(state, volume)?.basis) await keeper.moveLog(volume, { containers: [] }).catch(() => {});
         if (!identityAt(state, volume)?.moving) this.#inspections.catchUp(volume, request.snapshot);
       } catch (error) {
         if (!isBusy(error)) refused.set(volume, { generation: request.generation, text: errorText(error) });

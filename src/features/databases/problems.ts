@@ -23,7 +23,7 @@ export const kinds = {
     ...ofLog,
     severity: 'warning',
     manual:
-      'no second host has all commits of a database with [`durability`](durability.md), or that host could not take it over',
+      'no second host has all commits of a [synchronous](durability.md) database, or that host could not take it over',
   }),
   'commits-waiting': kind<OfLog>({
     ...ofLog,

@@ -57,6 +57,7 @@ export class KeeperProcess {
       }),
     import: (volume, request, stream) => this.#call(() => this.#receive(volume, request as ReceiveRequest, stream)),
     promote: (volume, request) => this.#call(() => this.#disk.promote(volume, request)).then(() => ({ kept: null })),
+    moveLog: () => this.#call(() => false),
     replay: (volume, { snapshot }, stream) =>
       this.#call(async () => {
         const writes = JSON.parse((await stream.toArray()).join(''));

@@ -15,6 +15,6 @@ export function majorityWarnings(hosts: Hosts, host: string): readonly string[] 
   );
   const fix = away.length === 0 ? '' : ` First bring back ${away.join(', ')}.`;
   return [
-    `While ${host} is off, the others are no majority. By default, the cluster then has no leader, and programs with failover: auto stop.${fix}`,
+    `While ${host} is off, the others are no majority. By default, the cluster then has no leader, and programs with failover: auto stop, as does a PostgreSQL without its receiver.${fix}`,
   ];
 }

@@ -16,7 +16,7 @@ export const clusterKinds = {
       if (removed !== undefined)
         return advice`Switch it off, or take it back on another host: ${stellwerk('hosts', 'remove', '--undo', removed)}`;
       return lacksHosts
-        ? advice`All hosts keep what they run, but programs with failover: auto stop. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('hosts', 'remove', 'HOST')}`
+        ? advice`All hosts keep what they run, but programs with failover: auto stop, and so does a PostgreSQL without its receiver. Start the missing hosts${away.length === 0 ? '' : `: ${away.join(', ')}`}. Remove those that will not return: ${stellwerk('hosts', 'remove', 'HOST')}`
         : 'All hosts keep what they run, but programs with failover: auto stop. Correct the problems below, and see the page Election.';
     },
     manual: 'the cluster has no leader; the message says how many hosts are seen and how many are needed',

@@ -148,7 +148,8 @@ local function follow_basis(round, app, name, basis)
     return vote.sealed == basis.epoch and (vote.released or 0) < basis.epoch
   end
   -- The promotion proves that the receiver has stopped acknowledging.
-  local has_won = basis.won or not identity.claim and is_majority(round, round.host_count, has_sealed)
+  local is_promoted = not identity.claim and stored.log_on(home, app, name).promoted == basis.epoch
+  local has_won = basis.won or is_promoted and is_majority(round, round.host_count, has_sealed)
   -- Another leader may have taken the failover back since the last stamp, and its state would win when it returns.
   if has_won and not (basis.won and basis.term == round.input.epoch) then
     round:stamp(app)
@@ -267,27 +268,15 @@ local function tend(round, app, name, group, log)
   log.exposed = not is_covered and (log.exposed or round.now) or nil
 end
 
---- Whether the first check after a start removes the setting for which commits wait. A service of Compose has no check of ours.
----@param spec Release?
----@param name string
----@return boolean
-local function resets_itself(spec, name)
-  for _, process in pairs(spec and spec.processes or {}) do
-    if process.database and volumes.shared({ volumes = { name } }, process)[1] then return process.database.password ~= nil end
-  end
-  return true
-end
-
---- The database must stop waiting.
+--- The database must stop waiting. One that does not run now does that at its next start.
 ---@param round Round
 ---@param app AppState
 ---@param name string
----@param spec Release?
-local function wind_up(round, app, name, spec)
+local function wind_up(round, app, name)
   local identity = app.identities[name]
-  if not identity.log or identity.log.state ~= 'ending' then identity.log = { epoch = next_epoch(round, app, name), state = 'ending', since = round.now } end
+  if identity.log.state ~= 'ending' then identity.log = { epoch = next_epoch(round, app, name), state = 'ending', since = round.now } end
   local is_running = instances.holder(app, { volumes = { name } }, function(instance) return not instance.held and not instance.kind end)
-  if not is_running and resets_itself(spec, name) or stored.log_on(round:host(identity.host), app, name).confirmed == identity.log.epoch then identity.log = nil end
+  if not is_running or stored.log_on(round:host(identity.host), app, name).confirmed == identity.log.epoch then identity.log = nil end
 end
 
 --- Whether hosts were removed without a majority. Those may have released the epoch, and hosts that join cannot tell.
@@ -348,9 +337,8 @@ function durability.step(round, app)
       elseif log.state == 'synchronous' and lacks_voters(round, log) then
         end_epoch(round, app, name, 'unchecked')
       end
-    elseif identity.log or identity.claim and identity.claim ~= 'create' and not resets_itself(spec, name) then
-      -- The files of a new generation may come from a database that had a receiver.
-      wind_up(round, app, name, spec)
+    elseif identity.log then
+      wind_up(round, app, name)
     end
   end
 end

@@ -916,6 +916,8 @@
 ---@field received? number
 --- Of the receiver: the database has not answered it for several seconds.
 ---@field unheard? number
+--- Of the receiver: it has prepared the volume for the start after a failover.
+---@field promoted? number
 ---@field failed? LogFacts.failed
 
 ---@class LogFacts.failed

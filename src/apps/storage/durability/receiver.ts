@@ -51,7 +51,7 @@ export interface ReceiverOptions {
   readonly wake: () => void;
 }
 
-type ReceiverFacts = Pick<LogFacts, 'received' | 'failed' | 'unheard'>;
+type ReceiverFacts = Pick<LogFacts, 'received' | 'failed' | 'unheard' | 'promoted'>;
 
 export class Receiver {
   readonly #options: ReceiverOptions;
@@ -86,8 +86,10 @@ export class Receiver {
     this.#newer = logs.flatMap(({ newer }) => newer ?? []);
     const [facts, running] = [new Map<string, ReceiverFacts>(), new Set<string>()];
     for (const each of all) {
-      const { id, generation, log, replay } = each.identity;
-      if (replay?.epoch !== undefined) {
+      const { id, generation, log, replay, basis } = each.identity;
+      if (basis !== undefined && this.#kept?.[each.volume]?.live?.identity?.generation === generation)
+        facts.set(each.volume, { promoted: basis.epoch });
+      else if (replay?.epoch !== undefined) {
         const why = this.#failures.get(keyText({ id, generation: replay.generation, epoch: replay.epoch }));
         if (why !== undefined) facts.set(each.volume, { failed: { epoch: replay.epoch, why } });
       } else if (log?.host !== undefined && schedule?.hosts[log.host]?.id === hostId && this.#kept !== undefined) {
