@@ -176,7 +176,7 @@ export const subjects = [
       'src/apps/storage/replication/boot-check',
       'src/agent/peers/other-keys',
     ],
-    ['provider.'],
+    ['provider.', 'storage/writers'],
   ],
   [
     ['src/features/databases/'],

@@ -28,6 +28,8 @@ export type RefusalCode =
   | 'no-place'
   // The message names an option that accepts the loss or the risk.
   | 'needs-consent'
+  // A lost host may still run the programs of a volume. `off` of the action confirms that it does not.
+  | 'may-run'
   | 'locked'
   | 'stopped'
   // Another site is in charge of the app.

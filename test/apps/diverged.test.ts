@@ -17,7 +17,7 @@ describe('a former host', () => {
     const { cluster, home, identity } = await deployed();
     home.link = 'off';
     await cluster.pass(2);
-    await cluster.round({ action: 'move', process: 'data', careful: true });
+    await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off });
     const { snapshot, recovered: copy } = identity();
     await cluster.pass(4);
     return { cluster, home, identity, fork: { snapshot, atMs: copy!.at, upToMs: copy!.up_to } };
@@ -26,7 +26,7 @@ describe('a former host', () => {
   it('learns from which copy the volume has continued, also after a later move', async () => {
     const { cluster, home, identity, fork } = await recovered();
     const { generation } = identity();
-    await cluster.round({ action: 'move', process: 'data', careful: true });
+    await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off });
     await cluster.pass(12);
     expect(identity().generation).toBeGreaterThan(generation);
     const { retire } = cleanupOf(cluster.state, home.id, 'shop/data', home.pool!.kept('data'));
@@ -49,7 +49,7 @@ describe('a former host', () => {
     home.link = 'off';
     await cluster.pass(2);
     const other = cluster.machines.find((each) => each !== home)!;
-    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty' });
+    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty', off: cluster.off });
     const kindsAfter = (ms: number) => {
       const folders = { 'shop/data': { id, generation, state: 'original', used: identity().gap!.at + ms } };
       const apps = { held: cluster.state, folders, paths: { hostname: home.name } };
@@ -64,10 +64,12 @@ describe('a former host', () => {
     home.link = 'off';
     await cluster.pass(2);
     const other = cluster.machines.find((each) => each !== home)!;
-    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty' });
+    await cluster.round({ action: 'move', process: 'data', host: other.name, data: 'empty', off: cluster.off });
     await cluster.pass(12);
     const second = identity();
-    expect(await cluster.round({ action: 'move', process: 'data', careful: true })).not.toHaveProperty('error');
+    expect(
+      await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off }),
+    ).not.toHaveProperty('error');
     const kindsOf = ({ id, generation, host }: typeof first) => {
       const folders = { 'shop/data': { id, generation, state: 'original', used: identity().gap!.at + 1 } };
       return divergedFindings({ apps: { held: cluster.state, folders, paths: { hostname: host } } } as never).map(
@@ -83,7 +85,7 @@ describe('a former host', () => {
 
   it('has nothing to report after a move with the data', async () => {
     const { cluster, home, identity } = await deployed();
-    await cluster.round({ action: 'move', process: 'data', careful: true });
+    await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off });
     for (let round = 0; round < 12; round++) {
       await cluster.pass(1);
       expect(identity().forks).toBeUndefined();
@@ -99,7 +101,12 @@ describe('a former host', () => {
     const copy = cluster.machines.find(({ name }) => name in identity().copies!)!;
     home.link = link;
     await cluster.pass(2);
-    const action = { action: 'promote', host: copy.name, snapshots: { data: copy.pool!.of('data').at(-1)!.id } };
+    const action = {
+      action: 'promote',
+      off: cluster.off,
+      host: copy.name,
+      snapshots: { data: copy.pool!.of('data').at(-1)!.id },
+    };
     expect(await cluster.round(action)).not.toHaveProperty('error');
     expect([identity().host, forkOf(identity(), home.id) !== undefined]).toEqual([copy.name, isFork]);
   });

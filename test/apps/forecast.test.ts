@@ -139,7 +139,9 @@ describe('the forecast of volumes', () => {
     await cluster.pass(50);
     expect(placement(cluster.state)['shop/db']).toEqual([]);
     expect(processes).toEqual(db({ hosts: [], missing: 1, obstacle: 'volume' }));
-    expect(await cluster.round({ action: 'move', process: 'data', careful: true })).toMatchObject({ host: other });
+    expect(await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off })).toMatchObject({
+      host: other,
+    });
     expect(volumes).toMatchObject(Array(2).fill({ to: null, byHand: other }));
   });
 

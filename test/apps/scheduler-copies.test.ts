@@ -7,6 +7,7 @@ import {
   preparationMs,
   type Verdict,
   verdictMs,
+  verdictsOn,
 } from '../../src/apps/storage/replication/boot-check.ts';
 import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import {
@@ -36,7 +37,7 @@ const view = (cluster: PoolCluster) => storageViews(cluster.state, cluster.app!,
 const warnings = (cluster: PoolCluster) => storageWarnings(cluster.state, cluster.app!);
 const writes = (cluster: PoolCluster) => cluster.home('data')!.disk.get('data')!.folder!.writes;
 const move = (cluster: PoolCluster, more: object = {}) =>
-  cluster.round({ action: 'move', process: 'db', careful: true, ...more });
+  cluster.round({ action: 'move', process: 'db', careful: true, off: cluster.off, ...more });
 async function until(cluster: PoolCluster, isDone: () => unknown) {
   for (let rounds = 0; !isDone(); rounds++) {
     expect(rounds).toBeLessThan(30);
@@ -376,6 +377,114 @@ describe('a rollback with data', () => {
   });
 });
 
+describe('a volume whose host may only be cut off', () => {
+  const unconfirmed = (cluster: PoolCluster, more: object = {}) => move(cluster, { off: [], ...more });
+
+  it('continues elsewhere in no way until the operator has named that host as off', async () => {
+    const { cluster, home, copy, third } = await clusterWith();
+    home.link = 'cut';
+    await cluster.pass(2);
+    const snapshots = { data: copy.pool!.of('data').at(-1)!.id };
+    const refusal = { code: 'may-run', host: home.name };
+    for (const more of [{}, { host: third.name, data: 'empty' }, { off: [third.name] }, { off: true }])
+      expect(await unconfirmed(cluster, more)).toMatchObject(refusal);
+    expect(await cluster.round({ action: 'promote', host: copy.name, snapshots })).toMatchObject(refusal);
+    expect(cluster.lost()[0]?.text).toContain('--host-is-off');
+    expect(await move(cluster, { off: [home.name] })).toMatchObject({ host: copy.name });
+  });
+
+  it('needs no confirmation with a lease', async () => {
+    const { cluster, home, copy } = await clusterWith(['data'], { storage: { data: { failover: 'auto' } } });
+    home.link = 'cut';
+    expect(await unconfirmed(cluster)).toMatchObject({ host: copy.name });
+  });
+
+  it.each([true, false])('needs none after a shutdown only if the program has ended: %s', async (hasEnded) => {
+    const { cluster, home } = await clusterWith();
+    const facts = home.facts();
+    const volumes = { 'shop/data': { ...facts.volumes!['shop/data']!, ...(hasEnded && { busy: undefined }) } };
+    home.facts = () => ({ ...facts, volumes, shutting_down: true }) as never;
+    await cluster.round();
+    home.link = 'off';
+    await cluster.pass(2);
+    expect(cluster.lost()[0]?.text.includes('off first')).toBe(!hasEnded);
+    expect((await unconfirmed(cluster)).code).toBe(hasEnded ? undefined : 'may-run');
+  });
+
+  it.each([true, false])('needs none after a stop only if its host has confirmed that: %s', async (isEarly) => {
+    const { cluster, home } = await clusterWith();
+    if (!isEarly) home.link = 'cut';
+    await cluster.round({ action: 'scale', process: 'db', instances: 0 });
+    await cluster.pass(10);
+    home.link = 'cut';
+    expect((await unconfirmed(cluster)).code).toBe(isEarly ? undefined : 'may-run');
+  });
+});
+
+describe('a holder that cannot rule out a reset', () => {
+  const branches = [{ id: 'first', from: 1 }];
+
+  async function withoutCopy() {
+    const found = await clusterWith();
+    const { cluster, home, copy } = found;
+    const { id, generation } = identity(cluster);
+    const report = async (facts: object) => {
+      home.pool!.reports.set('data', facts);
+      await cluster.pass(4);
+    };
+    /** What the host concludes after a boot from a disk with this last snapshot. */
+    function boot(lineage: object, verdict?: Verdict) {
+      const snapshots = [{ id: 's', volume: { id, generation }, lineage }];
+      const list = {
+        volumes: { 'shop/data': { live: { last: 's', identity: { id, generation } }, snapshots } },
+      } as never;
+      const asked = dueOrders(cluster.state, home.id, true).map((order) => ({ order, verdict }));
+      const inquiry = { asked, list, waitedMs: 0, isBooting: true, isConfirmed: true };
+      return { starts: mayStart(cluster.state, inquiry), verdicts: verdictsOn(cluster.state, 'shop/data', inquiry) };
+    }
+    await report({ history: { generation, number: 7, branches } });
+    expect(identity(cluster).witness).toBeUndefined();
+    copy.link = 'off';
+    await cluster.pass(2);
+    return { ...found, report, boot };
+  }
+
+  it('starts at once only with the files that the schedule has witnessed', async () => {
+    const { boot } = await withoutCopy();
+    const later = (from: number) => ({ number: from, branches: [...branches, { id: 'second', from }] });
+    const disks = [{ number: 7, branches }, later(8), { number: 6, branches }, later(7)];
+    expect(disks.map((each) => boot(each).starts)).toEqual([true, true, false, false]);
+  });
+
+  it('keeps its lost copy and the witness, lets other programs start, and continues when the copy accepts', async () => {
+    const { cluster, home, copy, report, boot } = await withoutCopy();
+    const [old, { generation }] = [{ number: 6, branches }, identity(cluster)];
+    cluster.nowMs += 300_000;
+    await report({ history: { generation, ...old }, verdicts: { generation, copies: {} } });
+    expect(identity(cluster)).toMatchObject({ copies: { [copy.name]: 'current' }, witness: { number: 7 } });
+    const facts = home.facts.bind(home);
+    home.facts = () => ({ ...facts(), instances: {} });
+    await report({ verdicts: boot(old).verdicts });
+    home.facts = facts;
+    expect([cluster.holders().length, boot(old).starts]).toEqual([0, true]);
+    expect(cluster.lost()[0]?.text).toMatch(
+      `not reset, continue with its folder: stellwerk volumes move shop/db ${home.name} --use-copy`,
+    );
+    expect((await move(cluster, { host: home.name })).code).toBe('needs-consent');
+    await report({ verdicts: boot(old, 'accepted').verdicts });
+    await until(cluster, () => home.holds('data'));
+  });
+
+  it('continues with its folder on request', async () => {
+    const { cluster, home, report, boot } = await withoutCopy();
+    await report({ verdicts: boot({ number: 6, branches }).verdicts });
+    expect(identity(cluster).lost).toBe('outdated');
+    await move(cluster, { host: home.name, data: 'copy' });
+    await until(cluster, () => home.holds('data') && !identity(cluster).claim);
+    expect(identity(cluster).lost).toBeUndefined();
+  });
+});
+
 describe('a holder that is behind its copy', () => {
   async function behind() {
     const found = await clusterWith();
@@ -421,11 +530,11 @@ describe('a holder that is behind its copy', () => {
     const { cluster, home } = await clusterWith();
     const [order] = dueOrders(cluster.state, home.id, true);
     const starts = (verdict: Verdict | undefined, waitedMs = 0) =>
-      mayStart(cluster.state, [{ order: order!, verdict }], waitedMs);
+      mayStart(cluster.state, { asked: [{ order: order!, verdict }], list: null, waitedMs });
     expect([starts('accepted'), starts(undefined), starts(undefined, verdictMs), starts('ahead', verdictMs)]).toEqual([
       true,
       false,
-      true,
+      false,
       false,
     ]);
   });

@@ -16,7 +16,7 @@ async function clusterWith(storage: object) {
 
 const identity = (cluster: PoolCluster) => cluster.app!.identities!.data!;
 const move = (cluster: PoolCluster, more: object = {}) =>
-  cluster.round({ action: 'move', process: 'db', careful: true, ...more });
+  cluster.round({ action: 'move', process: 'db', careful: true, off: cluster.off, ...more });
 
 function damage({ pool }: Machine): void {
   const all = pool!.of('data');

@@ -198,7 +198,9 @@ describe('durability', () => {
     expect(JSON.stringify(lostVolumes(cluster.app!, { hosts: cluster.state.hosts }))).toContain(
       'does not fail over by itself',
     );
-    expect((await cluster.round({ action: 'move', process: 'db' })).note).toContain('may not have received');
+    expect((await cluster.round({ action: 'move', process: 'db', off: cluster.off })).note).toContain(
+      'may not have received',
+    );
     expect([cluster.identity.host, cluster.identity.replay, cluster.identity.basis]).toEqual([
       receiver.name,
       { generation: 1 },
@@ -257,7 +259,12 @@ describe('durability', () => {
     const facts = receiver.pool!.facts.bind(receiver.pool);
     receiver.pool!.facts = () => ({ ...facts(), obstacle: 'it has no pool' });
     cluster.ledger('data').acceptedLoss = 2;
-    const answer = await cluster.round({ action: 'promote', host: receiver.name, snapshots: { data: snapshot } });
+    const answer = await cluster.round({
+      action: 'promote',
+      host: receiver.name,
+      snapshots: { data: snapshot },
+      off: cluster.off,
+    });
     expect(answer.error).toBeUndefined();
     await cluster.until(() => cluster.holders().includes(receiver));
     expect(cluster.log.state).toBe('unprotected');
@@ -269,7 +276,9 @@ describe('durability', () => {
     await cluster.until(() => cluster.identity.basis);
     cluster.reports.set(receiver, { failed: { epoch, why: 'damaged' } });
     await cluster.pass(3);
-    expect((await cluster.round({ action: 'move', process: 'db' })).note).toContain('may not have received');
+    expect((await cluster.round({ action: 'move', process: 'db', off: cluster.off })).note).toContain(
+      'may not have received',
+    );
     expect([cluster.identity.host, cluster.identity.replay]).toEqual([receiver.name, { generation: 1 }]);
   });
 
@@ -278,7 +287,9 @@ describe('durability', () => {
     cluster.machines.splice(0, 3, receiver);
     await cluster.pass(25);
     expect(cluster.identity).toMatchObject({ host: holder.name, log: { ended: { why: 'unchecked' } } });
-    expect((await cluster.round({ action: 'move', process: 'db' })).note).toContain('may not have received');
+    expect((await cluster.round({ action: 'move', process: 'db', off: cluster.off })).note).toContain(
+      'may not have received',
+    );
   });
 
   it.each<[string, (found: Awaited<ReturnType<typeof protectedCluster>>) => unknown]>([

@@ -144,7 +144,11 @@ describe('placement of apps', () => {
     expect(shop.view.warnings).toEqual([expect.stringContaining('stellwerk volumes move shop/db HOST')]);
     // Only its agent may have ended.
     expect(shop.remote('db')).toEqual({ '10.0.0.1': 1 });
-    expect(await dbAfter(shop.press('move', { process: 'db', host: 'h3' }))).toEqual(['h3']);
+    expect(
+      await dbAfter(
+        shop.press('move', { process: 'db', host: 'h3', off: Object.values(shop.state.apps.shop!.volumes) }),
+      ),
+    ).toEqual(['h3']);
     expect(await dbAfter(shop.press('remove'))).toEqual([]);
     expect(shop.state.apps.shop?.doors).toEqual({});
     expect(await dbAfter(shop.deploy(withDb('a')))).toEqual(['h3']);

@@ -143,7 +143,7 @@ describe('a host whose agent is silent', () => {
         expect.stringContaining('--undo'),
       ]);
 
-      const move = () => shop.press('move', { process: 'db', host: other });
+      const move = () => shop.press('move', { process: 'db', host: other, off: [home] });
       await see(null);
       expect(await move()).toMatchObject({ retry: true });
       await see({ presence });
@@ -222,7 +222,7 @@ describe('a host whose agent is silent', () => {
 
   it('keeps its volume from continuing elsewhere until nothing answers', async () => {
     const { shop, home, other, see } = await shopWithWitnesses();
-    const move = () => shop.press('move', { process: 'db', host: other });
+    const move = () => shop.press('move', { process: 'db', host: other, off: [home] });
     await see(null);
     expect(await move()).toMatchObject({ retry: true });
     for (const presence of ['serving', 'running'] as const) {
@@ -247,7 +247,7 @@ describe('a host whose agent is silent', () => {
         ({ severity, message }) => `${severity}: ${message}`,
       );
     await see({ presence: 'absent' });
-    await shop.press('move', { process: 'db', host: other });
+    await shop.press('move', { process: 'db', host: other, off: [home] });
     await see({ presence: 'serving' });
     const critical = [expect.stringMatching(/^critical: .* may still accept writes for shop\/data,/)];
     expect(problem()).toEqual(critical);

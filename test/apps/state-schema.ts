@@ -432,6 +432,9 @@ const volume = record<VolumeState>({
   host_id: optional(text),
   used: optional(number),
   ahead: optional(table(oneOf(true))),
+  unchecked: flag,
+  witness: optional(record<At<VolumeState, 'witness'>>({ number, branch: text })),
+  stopped: flag,
   branches: optional(list(record<Branch>({ id: text, from: number }))),
   claim: optional(oneOf('create', 'adopt', 'keep', 'empty', 'promote')),
   snapshot: optional(text),
@@ -446,7 +449,9 @@ const volume = record<VolumeState>({
   copies: optional(table(oneOf('new', 'current', 'behind'))),
   damaged_copies: optional(table(number)),
   damaged: flag,
-  fallback: optional(record<At<VolumeState, 'fallback'>>({ host: optional(text), obstacles: table(text) })),
+  fallback: optional(
+    record<At<VolumeState, 'fallback'>>({ host: optional(text), obstacles: table(text), fenced: flag }),
+  ),
   inspection: optional(
     record<At<VolumeState, 'inspection'>>({ token: text, at: number, host: optional(text), snapshot: optional(text) }),
   ),
@@ -724,6 +729,7 @@ export const refusalCodes: readonly RefusalCode[] = [
   ...([
     'no-place',
     'needs-consent',
+    'may-run',
     'locked',
     'stopped',
     'other-site',

@@ -82,7 +82,9 @@ it.each(['in use', 'of a removed app'])('forget names the copy of a volume %s, a
   cluster.machines.splice(cluster.machines.indexOf(home), 1);
   await cluster.pass(2);
   expect(Object.keys(cluster.state.hosts)).not.toContain(home.name);
-  expect(await cluster.round({ action: 'move', process: 'data', careful: true })).toMatchObject({ host: copy });
+  expect(await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off })).toMatchObject({
+    host: copy,
+  });
 });
 
 it('forget says that a volume with failover: auto continues without a command', async () => {
@@ -131,7 +133,7 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
     home.link = 'off';
     await cluster.pass(2);
     expect(cluster.lost()[0]?.text).toContain(way.replace('shop/data', 'shop/db'));
-    const move = { action: 'move', process: 'data', host: copy, careful: true };
+    const move = { action: 'move', process: 'data', host: copy, careful: true, off: ['h1', 'h2', 'h3'] };
     expect((await cluster.round(move)).error).toContain('add --use-copy --empty');
     expect(await cluster.round({ ...move, data: 'any' })).toMatchObject({
       note: expect.stringMatching(/"cache" starts empty.*"data" continues/),
@@ -143,7 +145,14 @@ describe('volumes of one process, of which the first has neither a copy nor a ba
     home.link = 'off';
     await cluster.pass(2);
     cluster.machines.find(({ name }) => name === copy)!.pool!.release('data', () => true);
-    const answer = await cluster.round({ action: 'move', process: 'data', host: copy, careful: true, data: 'any' });
+    const answer = await cluster.round({
+      action: 'move',
+      process: 'data',
+      host: copy,
+      careful: true,
+      data: 'any',
+      off: cluster.off,
+    });
     expect(answer.error).toContain(`${copy} does not report its copy of the volume "data"`);
   });
 
@@ -179,7 +188,9 @@ it('advises a command that works while an update gives the lost volume to anothe
   const [lost] = lostVolumes(cluster.app!, { hosts: cluster.state.hosts });
   expect(lost).toMatchObject({ process: 'db', text: expect.stringContaining('stellwerk volumes move shop/data') });
   expect(cluster.app!.updates[0]!.steps.at(-1)!.text).toContain(`it waits for ${home.name}, which has its volume`);
-  expect(await cluster.round({ action: 'move', process: 'data', careful: true })).toMatchObject({ host: copy });
+  expect(await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off })).toMatchObject({
+    host: copy,
+  });
   await cluster.pass(12);
   expect([cluster.app!.release, cluster.holders().map(({ name }) => name)]).toEqual([2, [copy]]);
 });
@@ -203,7 +214,7 @@ describe('the advice for a lost host', () => {
     const forget = () => waysLines({ state: cluster.state }, volumesOfHost(cluster.state, home.name), 'lost');
     return { cluster, copy: copy!, other: other!, status, forget };
   }
-  const move = { action: 'move', process: 'data', careful: true };
+  const move = { action: 'move', process: 'data', careful: true, off: ['h1', 'h2', 'h3'] };
 
   it.each([{}, { failover: 'auto' }])('says what the host of the copy lacks, with %j', async (data) => {
     const { cluster, copy, status, forget } = await lose({ data });
@@ -278,7 +289,7 @@ it('a lost volume does not start empty unasked while a drained host has its copy
   home.link = 'off';
   cluster.drained.add(copy!);
   await cluster.pass(2);
-  const move = { action: 'move', process: 'db', host: third.name, careful: true };
+  const move = { action: 'move', process: 'db', host: third.name, careful: true, off: ['h1', 'h2', 'h3'] };
   expect((await cluster.round(move)).error).toContain(
     `but ${copy} has. First correct why it cannot take the programs (drained)`,
   );
@@ -292,7 +303,7 @@ it('the order to keep a folder as diverged outlasts the removal of its host', as
   home.link = 'off';
   cluster.machines.splice(cluster.machines.indexOf(home), 1);
   await cluster.pass(2);
-  await cluster.round({ action: 'move', process: 'data', careful: true });
+  await cluster.round({ action: 'move', process: 'data', careful: true, off: cluster.off });
   await cluster.pass(4);
   expect(cluster.app!.identities!.data!.formers).toEqual({ [home.id]: 'diverged' });
 });

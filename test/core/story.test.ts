@@ -265,7 +265,7 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
   });
 
   step('continue the whole app on the others by that advice, with all acknowledged orders', async () => {
-    await anna(moveToCopy);
+    await anna(`${moveToCopy} --host-is-off`);
     await anna(`hosts remove ${lost}`);
     await untilHealthy();
     await untilSettled();

@@ -233,11 +233,14 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       await untilSound();
     });
 
-    step('serves as a survivor that reaches nobody', async () => {
+    step('serves as a survivor that reaches nobody only after the command that status prints', async () => {
       const survivor = await holder();
       await survivor.must('sync');
       await Promise.all(hosts.map((host) => host.cutPower()));
       await survivor.switchOn();
+      await wait('the advice', () => survivor.must('stellwerk status --all | grep "lithos start-waiting"'));
+      expect(await runningOn(survivor)).not.toContainEqual(expect.stringContaining('notes'));
+      await survivor.must('lithos start-waiting');
       expect(await lostWrites()).toEqual([]);
       expect((await treeOf(survivor)).boot).toMatchObject({ isWaiting: false, isAlone: true });
     });

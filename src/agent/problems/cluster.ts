@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { type AppsState, appsOf } from '../../apps/model/state.ts';
-import { doubledOn, leasedOn } from '../../apps/storage/model/writers.ts';
+import { doubledOn, hasCopiedVolume, leasedOn } from '../../apps/storage/model/writers.ts';
 import { groupBy } from '../../base/group-by.ts';
 import { parse, tryParse } from '../../base/schema.ts';
 import { clockToleranceMs } from '../../http/access/cluster-auth.ts';
@@ -75,7 +75,8 @@ export function goneFindings(facts: GoneFacts): readonly Finding[] {
     const common = { host, ...(lastReportDirect === null ? {} : { sinceMs: lastReportDirect }) };
     if (absence === 'untested') return [];
     if (absence === 'absent') {
-      const gone = declared('node-gone', { host, isPlanned: isPlannedAbsence(facts, host, lastReportDirect) });
+      const isPlanned = isPlannedAbsence(facts, host, lastReportDirect);
+      const gone = declared('node-gone', { host, isPlanned, hasVolumes: hasCopiedVolume(facts.apps ?? null, host) });
       return [{ ...gone, ...common, message: `Host ${host} is gone: nothing is heard from it` }];
     }
     // An agent that has just started hears the others only after a moment.

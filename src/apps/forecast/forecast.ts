@@ -85,7 +85,7 @@ async function moveVolumes(rehearsal: Rehearsal, { host, event }: Scenario): Pro
     for (const name of new Set(event === 'drain' ? ofProcesses : Object.keys(app.volumes))) {
       const present = Object.keys(app.volumes).filter((each) => now().volumes[each] === host);
       if (!present.includes(name) || rehearsal.isCutShort) continue;
-      const wish = event === 'drain' ? { lossless: true, waitMs: 0 } : {};
+      const wish = event === 'drain' ? { lossless: true, waitMs: 0 } : { off: [host] };
       const answer = await rehearsal.round({ role: app.name, action: 'move', process: name, careful: true, ...wish });
       const isDone = (): boolean => Object.values(now().identities).every((each) => !each.moving && !each.claim);
       if (answer.error === undefined) await rehearsal.settle(isDone);

@@ -169,6 +169,8 @@ export interface MoveAction {
   readonly lossless?: boolean;
   /** How long the move may wait for running jobs and runs that have the volumes. Then it stops them. Default: 0. */
   readonly waitMs?: number;
+  /** The lost hosts that are switched off. Without this, the action is refused if one of them may still write. */
+  readonly off?: readonly string[];
 }
 
 /**
@@ -187,6 +189,8 @@ export interface PromoteAction {
   readonly snapshots: Readonly<Record<string, string>>;
   /** The ids for volumes that the state does not have. Default: new ones. */
   readonly ids?: Readonly<Record<string, string>>;
+  /** As for `move`. */
+  readonly off?: readonly string[];
 }
 
 /** They change the state, and order the keepers to change the folders. */
@@ -214,6 +218,8 @@ export type ActionAnswer =
       readonly code: RefusalCode;
       readonly retry?: boolean;
       readonly unused?: readonly string[];
+      /** Of `may-run`. */
+      readonly host?: string;
     }
   | {
       /** Views with at least this revision include the action. */

@@ -128,10 +128,12 @@ export interface StoredFacts {
   readonly inspected?: string | undefined;
   /** The hosts whose copy of this host's volume has fallen behind. */
   readonly behind?: Table<true> | undefined;
-  /** What the hosts of its copies have said about the live folder, while no program has had it since the boot. */
-  readonly verdicts?: { readonly generation: number; readonly copies: Table<'accepted' | 'ahead'> } | undefined;
+  /** Present while no program has had the live folder since the boot. */
+  readonly verdicts?: Verdicts | undefined;
   /** Of the last snapshot of the live folder. */
-  readonly history?: { readonly generation: number; readonly branches: readonly Branch[] } | undefined;
+  readonly history?:
+    | { readonly generation: number; readonly number?: number; readonly branches: readonly Branch[] }
+    | undefined;
   /** The last volume that was removed under this name, while its snapshots are kept. */
   readonly removed?: { readonly at: number; readonly id?: string; readonly generation?: number } | undefined;
   /** The answer to `saving` of an update. */
@@ -140,6 +142,14 @@ export interface StoredFacts {
   readonly sent?: SentFacts | undefined;
   /** Why the keeper does not promote this generation. */
   readonly refused?: { readonly generation: number; readonly text: string } | undefined;
+}
+
+export interface Verdicts {
+  readonly generation: number;
+  /** What the hosts of its copies have said about the live folder. */
+  readonly copies: Table<'accepted' | 'ahead'>;
+  /** Whether a copy or the witness rules out a reset. Absent: that is still open. */
+  readonly files?: 'checked' | 'unchecked' | undefined;
 }
 
 export interface Replica extends VolumeIdentity {

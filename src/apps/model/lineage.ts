@@ -61,6 +61,14 @@ export function hasLeft(offered: Taken, copy: Taken): boolean {
   return branch !== undefined && branch.id !== before.branches.at(-1)?.id;
 }
 
+/** Whether a snapshot with this lineage is the one with that number on that branch, or descends from it. */
+export function includes(
+  own: Lineage,
+  { number, branch }: { readonly number: number; readonly branch: string },
+): boolean {
+  return own.number >= number && own.branches.findLast(({ from }) => from <= number)?.id === branch;
+}
+
 /**
  * Like `hasLeft`, for a host that knows only the branches of the volume. That list may be older than the copy, so only a
  * branch that the copy does not know is evidence.

@@ -25,6 +25,7 @@
 // | ready     | its folder is missing, doubtful or outdated         | lost                         | volumes.lua   |
 // |           | another host has a later generation                 | lost                         | volumes.lua   |
 // |           | after a boot, a copy is ahead of its folder         | lost                         | volumes.lua   |
+// |           | after a boot, no copy or witness confirms it        | lost                         | volumes.lua   |
 // |           | its folder is from a backup                         | claimed `keep`               | volumes.lua   |
 // |           | `move` with the data                                | copying                      | move.lua      |
 // |           | `volume rename`, until the folder has the name      | lost                         | naming.lua    |
@@ -115,6 +116,12 @@ export interface VolumeState extends VolumeIdentity {
   readonly rival?: string;
   /** The copies with writes that the folder lacks, by the name of their host or the target of their site. It is then `outdated`. */
   readonly ahead?: Readonly<Record<string, true>>;
+  /** Its host has booted, and neither a copy nor `witness` rules out a reset. It is then `outdated`. */
+  readonly unchecked?: true;
+  /** Its last snapshot, while no copy gets later ones. Files that descend from it have all that the copies have. */
+  readonly witness?: { readonly number: number; readonly branch: string };
+  /** No program has it, and its host starts none without a later schedule. */
+  readonly stopped?: true;
   /** Those of the last snapshot of this generation that the host has reported. */
   readonly branches?: readonly Branch[];
   /** The host is lost. */
@@ -189,6 +196,8 @@ export interface Fallback {
   readonly host?: string;
   /** Why a host cannot take them. It covers that host, their own, and those with data of the volume. */
   readonly obstacles: Readonly<Record<string, string>>;
+  /** Its lost host cannot write to it any more, so nobody has to confirm that it is off. */
+  readonly fenced?: true;
 }
 
 /** A host asks to stop the users of volumes without snapshots, so that it can read them for a backup. */

@@ -30,6 +30,8 @@ local tunnels = require 'stellwerk/apps/tunnels'
 local ui = require 'stellwerk/apps/ui'
 local update = require 'stellwerk/apps/update'
 local volumes = require 'stellwerk/apps/volumes'
+local witness = require 'stellwerk/apps/witness'
+local writers = require 'stellwerk/apps/writers'
 local written = require 'stellwerk/apps/written'
 local apps = {}
 
@@ -79,6 +81,8 @@ function apps.schedule(input)
   end
   domains.settle(round)
   backups.decide(round)
+  writers.step(round)
+  witness.step(round)
   fallback.step(round)
   images.finish(round)
   doors.assign(round)

@@ -80,6 +80,8 @@ import variables from './apps/variables.lua';
 import verdict from './apps/verdict.lua';
 import volumes from './apps/volumes.lua';
 import wanted from './apps/wanted.lua';
+import witness from './apps/witness.lua';
+import writers from './apps/writers.lua';
 import written from './apps/written.lua';
 import apps from './apps.lua';
 import included from './included.lua';
@@ -166,6 +168,8 @@ const steps = {
   verdict,
   volumes,
   wanted,
+  witness,
+  writers,
   written,
 };
 

@@ -15,7 +15,7 @@ import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './mo
 import { replicasOf } from './model/replicas.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { appOf } from './pool/context.ts';
-import { type Asked, canAsk, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
+import { canAsk, historyOf, type Inquiry, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
 import { leftSpares } from './replication/left-copies.ts';
 import type { Order } from './replication/orders.ts';
 import { cleanupOf, dueOrders, identityAt } from './replication/plan.ts';
@@ -109,7 +109,7 @@ export class HostStorage {
     this.#confirmedAtMs ??= nowMs();
     if (!canAsk(state, hostId, this.list) && nowMs() - this.#confirmedAtMs < preparationMs) return false;
     this.#askedAtMs ??= nowMs();
-    return mayStart(state, this.#asked(state), nowMs() - this.#askedAtMs);
+    return mayStart(state, this.#inquiry(state, this.list));
   }
 
   #dueOrders(state: AppsState | null): readonly Order[] {
@@ -117,8 +117,10 @@ export class HostStorage {
     return dueOrders(state, hostId, isBooting()).filter((order) => !isPremature(state, order));
   }
 
-  #asked(state: AppsState | null): readonly Asked[] {
-    return this.#dueOrders(state).map((order) => ({ order, verdict: this.#options.sender.verdict(order) }));
+  #inquiry(state: AppsState | null, list: Inquiry['list']): Inquiry {
+    const { sender, nowMs } = this.#options;
+    const asked = this.#dueOrders(state).map((order) => ({ order, verdict: sender.verdict(order) }));
+    return { asked, list, waitedMs: this.#askedAtMs === undefined ? 0 : nowMs() - this.#askedAtMs };
   }
 
   notes(): CopyNotes {
@@ -194,8 +196,8 @@ export class HostStorage {
   }
 
   #factsOf({ pool, volumes }: KeeperList, inspected: ReadonlyMap<string, string>): KeeperFacts {
-    const { sender, state } = this.#options;
-    const asked = this.#asked(state());
+    const { sender, state, isBooting, isConfirmed } = this.#options;
+    const inquiry = { ...this.#inquiry(state(), { volumes }), isBooting: isBooting(), isConfirmed: isConfirmed() };
     const entries = Object.entries(volumes).map(([volume, kept]) => {
       const [{ live, snapshots }, behind] = [kept, sender.behind(volume)];
       const facts: StoredFacts = {
@@ -205,7 +207,7 @@ export class HostStorage {
         damaged: liveDamageOf(kept) && true,
         inspected: inspected.get(volume),
         behind: behind.length === 0 ? undefined : Object.fromEntries(behind.map((host) => [host, true])),
-        verdicts: verdictsOn(volume, asked),
+        verdicts: verdictsOn(state(), volume, inquiry),
         history: historyOf(kept),
         removed: lastRemovalOf(snapshots),
         saved: this.#saved.get(volume),
@@ -224,13 +226,6 @@ export class HostStorage {
       orders,
     };
   }
-}
-
-function historyOf({ live, snapshots }: KeptVolume): StoredFacts['history'] {
-  const { volume, lineage, receivedAtMs } = snapshots.find(({ id }) => id === live?.last) ?? {};
-  return volume && lineage && receivedAtMs === undefined
-    ? { generation: volume.generation, branches: lineage.branches }
-    : undefined;
 }
 
 /** A container that is still ending has the volume. */

@@ -11,7 +11,9 @@ import { watch } from '../remote/watch.ts';
 import { countsOf, releaseNumber, releasePattern } from './arguments.ts';
 import { type RemoveOptions, remove, type ScaleOptions, scale, setPause } from './change.ts';
 import type { RollbackOptions } from './deploy/rollback.ts';
-import { type MoveOptions, move } from './move.ts';
+import { hostIsOffOption } from './host-off.ts';
+import type { MoveOptions } from './move.ts';
+import { moveNamed } from './move-scope.ts';
 import { type StageOptions, withStage } from './stage-option.ts';
 import { topLines } from './status-text.ts';
 import { detailLines, detailSeconds } from './top-details.ts';
@@ -194,28 +196,33 @@ export function moveCommand(): Command {
   const command: Command = withWaiting(
     withStage(new Command('move'))
       .description('Move volumes with their data to another host, or continue lost ones from their copy')
-      .argument('<name>', 'APP/PROCESS or APP/VOLUME; in a project folder, PROCESS or VOLUME')
+      .argument(
+        '[name]',
+        'APP/PROCESS, APP/VOLUME, or APP for all its lost volumes; in a project folder, PROCESS or VOLUME',
+      )
       .argument('[host]', 'its new host, or its present one; default: the host with the newest copy')
+      .option('--from <host>', 'continue all lost volumes of this host')
+      .addOption(hostIsOffOption())
       .option('--use-copy', 'continue with the files on that host even if they are outdated or damaged', false)
       .option('--empty', 'start with an empty volume; files on that host are kept as an old copy', false)
       .option('--force', 'do not take the data along: start empty, or with a current copy on that host', false)
       .option('-y, --yes', 'do not ask before --force, --empty or --use-copy leaves data behind', false),
-  ).action((name: string, host: string | undefined, options: MoveOptions) =>
-    onCluster(nameOf(command), options, async (session) => {
-      const slash = name.indexOf('/');
-      const app = await session.appOr(slash === -1 ? undefined : name.slice(0, slash));
-      return move(session, app, { name: name.slice(slash + 1), host }, options);
-    }),
+  ).action((name: string | undefined, host: string | undefined, options: MoveOptions & { readonly from?: string }) =>
+    onCluster(nameOf(command), options, (session) => moveNamed(session, { name, host }, options)),
   );
   return withNotes(command, {
     text: [
       'The data is copied while the process runs. Then the process stops, the rest is sent, and it starts on the new host. Running jobs with these volumes may finish first, until the deadline. The move continues if the command is interrupted; a move to the present host cancels it.',
-      'A lost volume continues from its copy, and the command states up to when data is present. A current folder that you have restored or copied to the host comes first. The data on the old host is not deleted.',
+      'A lost volume continues from its copy, and the command states up to when data is present. Its lost host must be off: the command tries to reach it, and then asks. A current folder that you have restored or copied to the host comes first. The data on the old host is not deleted.',
     ],
-    exitStatus: exitStatus('the process is ready on the new host', 'it is assigned to the new host, but not ready'),
+    exitStatus: exitStatus(
+      'the process is ready on the new host',
+      'it is assigned to the new host but not ready, or only some volumes continue',
+    ),
     examples: [
       ['stellwerk volumes move wiki/db web3', 'Move the database with its data to web3.'],
-      ['stellwerk volumes move wiki/db', 'Continue from the newest copy after the loss of its host.'],
+      ['stellwerk volumes move wiki', 'Continue all lost volumes of wiki from their newest copies.'],
+      ['stellwerk volumes move --from web3', 'Do the same for all volumes of the lost host web3.'],
       ['stellwerk volumes move wiki/db web1 --empty', 'Give up the missing data of web1, and start there again.'],
     ],
   });

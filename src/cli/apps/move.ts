@@ -1,24 +1,24 @@
 import { followMove } from '../../apps/deployment/cluster/follow-move.ts';
-import { ActionRefused, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
+import { ActionRefused, type ActionResult, appView, sendAction } from '../../apps/deployment/cluster/requests.ts';
 import { writtenOf } from '../../apps/deployment/cluster/written.ts';
 import type { MoveAction } from '../../apps/model/api.ts';
 import { continuingText, moveText, runsText, type StartedMove } from '../../apps/model/move-view.ts';
 import { mayRun } from '../../apps/model/presence.ts';
 import { presenceText } from '../../apps/storage/model/copy-view.ts';
-import { mayStillRunText } from '../../apps/storage/model/restore-effects.ts';
 import { groupOf } from '../../apps/storage/model/ways-out.ts';
 import { clockOf } from '../../client/clock.ts';
+import type { Cluster } from '../../client/cluster.ts';
 import { exits } from '../../client/exits.ts';
-import { warn } from '../../terminal/tell.ts';
 import { sayOnInterrupt } from '../remote/interrupt.ts';
 import type { WaitOptions } from '../remote/options.ts';
 import type { Session } from '../remote/session.ts';
 import { settle } from './change.ts';
 import { confirmLoss, moveLoss } from './data-loss.ts';
-import { awayHostOf, holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
+import { confirmOff, type OffOptions } from './host-off.ts';
+import { holdingsOf, knownState, lostAmong, waysLines } from './lost-volumes.ts';
 import { confirmDiscard } from './restart-losses.ts';
 
-export interface MoveOptions extends WaitOptions {
+export interface MoveOptions extends WaitOptions, OffOptions {
   readonly force: boolean;
   readonly empty: boolean;
   readonly useCopy: boolean;
@@ -30,8 +30,9 @@ export async function move(
   session: Session,
   app: string,
   { name, host }: { readonly name: string; readonly host: string | undefined },
-  { deadline, force, empty, useCopy, yes }: MoveOptions,
+  options: MoveOptions,
 ): Promise<number> {
+  const { deadline, force, empty, useCopy, yes } = options;
   const { cluster, print } = session;
   const view = await appView(cluster, app);
   const processes = view?.processes ?? [];
@@ -70,14 +71,12 @@ export async function move(
     waitMs: deadline,
     ...(data && { data }),
   };
-  const answer = await sendAction(cluster, app, action).catch(async (error: unknown) => {
+  const answer = await sendMove(cluster, app, action, [], options).catch(async (error: unknown) => {
     throw error instanceof ActionRefused
       ? Object.assign(error, { message: [error.message, ...(await ways())].join('\n') })
       : error;
   });
   const { revision, note, dataUpTo, moving, host: target = host ?? '' } = answer;
-  const away = awayHostOf(lost);
-  if (away !== undefined && away !== target) warn(mayStillRunText(away));
   if (note !== undefined) print({ app }, note);
   if (dataUpTo !== undefined) print({ app, host: target, dataUpTo }, presenceText(dataUpTo));
   const from = view?.storage?.find((each) => moving?.includes(each.name))?.host;
@@ -93,6 +92,25 @@ export async function move(
     deadline,
     isOld: (each) => each.host !== target,
   });
+}
+
+/** Only the scheduler knows whether a host must be off. `off` has the confirmed hosts, and gets further ones. */
+export async function sendMove(
+  cluster: Cluster,
+  app: string,
+  action: MoveAction,
+  off: string[],
+  options: OffOptions,
+): Promise<ActionResult> {
+  try {
+    return await sendAction(cluster, app, { ...action, ...(off.length > 0 && { off }) });
+  } catch (error) {
+    const host = error instanceof ActionRefused && error.code === 'may-run' ? error.host : undefined;
+    if (host === undefined || off.includes(host)) throw error;
+    await confirmOff(cluster, host, options);
+    off.push(host);
+    return sendMove(cluster, app, action, off, options);
+  }
 }
 
 const reportEveryMs = 5_000;

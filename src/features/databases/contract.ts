@@ -71,7 +71,9 @@ function productionOf(name: string): string {
 }
 
 export const restoreInput = v.pipe(
-  schemaOf<Restore>()(v.object({ app, name, atMs: whole(0, 8.64e15), into: v.optional(app) })),
+  schemaOf<Restore>()(
+    v.object({ app, name, atMs: whole(0, 8.64e15), into: v.optional(app), off: v.optional(v.array(v.string())) }),
+  ),
   v.check(
     ({ app, into }) => into === undefined || (into !== app && stageOf(into)?.app === productionOf(app)),
     ({ input }) => `"into" must name another stage of ${input.app}`,

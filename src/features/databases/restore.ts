@@ -13,6 +13,8 @@ export interface Restore {
   readonly atMs: number;
   /** The app of a stage, whose database of the same name gets the data instead. */
   readonly into?: string | undefined;
+  /** The lost hosts that are switched off. */
+  readonly off?: readonly string[] | undefined;
 }
 
 /** The facts of the line that the operation prints when the files are in place. */

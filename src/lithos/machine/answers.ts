@@ -1,4 +1,4 @@
-// Finds out whether other machines are there. A host that has booted alone may serve; one among others must ask them.
+// Finds out whether other machines are there. One of two hosts that has booted alone may serve; one among others must ask them.
 import { connect } from 'node:net';
 import { splitAddr } from '../../base/address.ts';
 import { testConnection } from '../paths/echo.ts';
@@ -19,8 +19,10 @@ export async function answeredByOthers(addrs: readonly string[]): Promise<readon
   return foreign.filter((_, index) => answers[index] !== null);
 }
 
-/** Why this host is not alone, as a clause, or null. `floating` are the floating addresses with the port of the router. */
+/** Why the volumes of this host may be in use elsewhere, as a clause, or null. `floating` are the floating addresses with the port of the router. */
 export async function companyOf(record: MachineRecord | null, floating: readonly string[]): Promise<string | null> {
+  // Two other hosts are a majority without this one, and may have removed it or continued its volumes.
+  if ((record?.members?.length ?? 0) >= 2) return 'the other hosts of its cluster may have continued without it';
   const [[member], [address]] = await Promise.all([
     answeredByOthers(record?.members ?? []),
     answeredByOthers(floating),

@@ -11,7 +11,7 @@ import type * as messages from './messages.ts';
 
 export type Confirmation = messages.Confirmation;
 
-/** A survivor that reaches nobody must still run its programs. */
+/** The survivor of two hosts can have no leader, and must still run its programs. */
 export const bootWaitMs = 60_000;
 const maxBootSeconds = 180;
 

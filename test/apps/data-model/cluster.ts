@@ -211,11 +211,16 @@ export class DataCluster implements Surroundings {
     this.lag = lag;
   }
 
-  /** Like `stellwerk volumes move`. */
+  /** For an operator who confirms that each lost host is off, whether or not that is true. */
+  get off(): readonly string[] {
+    return Object.values(this.app?.volumes ?? {});
+  }
+
+  /** Like `stellwerk volumes move --host-is-off`. */
   async move(process: string, host: string, more: object = {}): Promise<Answer> {
     await this.round({ action: 'survey' });
     for (;;) {
-      const answer = await this.round({ action: 'move', process, host, careful: true, ...more });
+      const answer = await this.round({ action: 'move', process, host, careful: true, off: this.off, ...more });
       if (!answer.retry) return answer;
     }
   }

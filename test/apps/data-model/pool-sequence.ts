@@ -22,7 +22,7 @@ function actionsOf(cluster: PoolCluster, deploy: () => Promise<unknown>) {
     await cluster.pass(cluster.pick([1, 4, 16, 16]));
   };
   async function move(more: object): Promise<void> {
-    const answer = await cluster.round({ action: 'move', process: 'db', careful: true, ...more });
+    const answer = await cluster.round({ action: 'move', process: 'db', careful: true, off: cluster.off, ...more });
     tell(`move ${JSON.stringify(more)}  ${answer.error ?? answer.note ?? ''}`);
   }
   const actions = {

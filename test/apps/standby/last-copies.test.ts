@@ -86,8 +86,8 @@ describe('the copy in a standby', () => {
       await pair.pass(20);
     }
     expect(lostVolumes(fra.app!)[0]?.text).toContain('stellwerk status shop --to ams');
-    const restore = { action: 'promote', host: other, snapshots: { data: backup.id } };
-    const empty = { action: 'move', process: 'db', host: other, data: 'empty' };
+    const restore = { action: 'promote', host: other, off: [holder], snapshots: { data: backup.id } };
+    const empty = { action: 'move', process: 'db', host: other, off: [holder], data: 'empty' };
     expect(await pair.insist(fra, way === 'empty' ? empty : restore)).not.toHaveProperty('error');
     await pair.until('the new copy', () => pair.active() && ams.app?.standby?.volumes.data?.generation === 2);
     expect(receiverOf(ams).lastingWrites()).toContain(last);
@@ -112,7 +112,7 @@ describe('the copy in a standby', () => {
     const advised = [await advisesDeletion(3)];
     fra.switchOff(holder);
     advised.push(await advisesDeletion(70));
-    await pair.insist(fra, { action: 'promote', host: other, snapshots: { data: backup.id } });
+    await pair.insist(fra, { action: 'promote', host: other, off: [holder], snapshots: { data: backup.id } });
     advised.push(await advisesDeletion(10));
     await pair.tick(fra, { action: 'standby', standby: 'ams' });
     await pair.until('the new copy', () => pair.active() && ams.app?.standby?.volumes.data?.generation === 2);

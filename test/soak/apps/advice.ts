@@ -57,7 +57,8 @@ export async function followAdvice(
     const [host, atMs] = [placeOf(operator, advised), operator.nowMs()];
     if (host === null) continue;
     operator.note({ advised: command, problem });
-    const { code, output } = await operator.shell(command, host);
+    const isConfirmed = advised.switchOff !== null && command.startsWith('stellwerk volumes move');
+    const { code, output } = await operator.shell(isConfirmed ? `${command} --host-is-off` : command, host);
     const result = await resultOf(operator, advised, code, isAlone);
     operator.history.followed.push({ atMs, kind: problem.kind, command, result, output: output.slice(-400) });
   }

@@ -78,7 +78,7 @@ const looking =
 const mending =
   /^(systemctl (start|restart|reload)|stellwerk (hosts undrain|pool (mount|scrub)|volumes (move|remove)))\b/;
 /** It has a placeholder, or gives up data or a host that the operator of the soak knows to be sound. */
-const declined = /\b[A-Z]{3,}\b|--empty|--force|--purge/;
+const declined = /\b[A-Z]{3,}\b|--empty|--force|--purge|--from/;
 
 function purposeOf(command: string): Advised['purpose'] | null {
   if (declined.test(command)) return null;

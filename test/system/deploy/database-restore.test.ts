@@ -332,7 +332,7 @@ describe.skipIf(isSkipped)('the log of a database on several hosts', { timeout: 
   step('continues a lost volume on the host that has the time', async () => {
     const { before, holder } = await loseHolder('copies: 2', 11);
     await cluster().until('the loss', async () => (await volume()).state === 'lost', { limitMs: 240_000 });
-    const said = await cluster().until('the restore', () => output(`db restore --at ${before} --yes`));
+    const said = await cluster().until('the restore', () => output(`db restore --at ${before} --yes --host-is-off`));
     expect(said).toContain(`The present files stay on ${holder.name}`);
     expect(await orders()).toBe('9 10 11');
   });

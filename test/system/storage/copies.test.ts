@@ -167,7 +167,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
           .join()
           .includes('which is lost'),
       );
-      const output = await run('volumes move db');
+      const output = await run('volumes move db --host-is-off');
       const { recovered, host } = await volume();
       expect(host).toBe(otherPool(lost).name);
       expect(output).toContain(

@@ -7,6 +7,16 @@ export type Accepted = Exclude<ActionAnswer, { readonly error: string }>;
 /** The scheduler refuses a careful rollback only because it leaves volumes unused. Each line names one. */
 export class LeavesVolumes extends Error {}
 
+/** A lost host may still write to a volume of the action. */
+export class HostMayRun extends Error {
+  readonly host: string;
+
+  constructor(message: string, host: string) {
+    super(message);
+    this.host = host;
+  }
+}
+
 /** `role` is an app, or `hosts`. Rejects with the refusal of the scheduler. */
 export async function sendAction(role: string, action: AppAction | HostsAction): Promise<Accepted> {
   // The agent names the sender itself, except for the token of a host.
@@ -19,6 +29,7 @@ export async function sendAction(role: string, action: AppAction | HostsAction):
     if (!isActionAnswer(answer)) throw new Unconfirmed('The scheduler has taken the request, but has not answered it.');
     if (!('error' in answer)) return answer;
     if (answer.unused !== undefined) throw new LeavesVolumes(answer.error);
+    if (answer.code === 'may-run' && answer.host !== undefined) throw new HostMayRun(answer.error, answer.host);
     if (answer.retry !== true || performance.now() >= endMs) throw new Error(answer.error, { cause: answer.code });
   }
 }

@@ -21,7 +21,7 @@ export const clusterKinds = {
     },
     manual: 'the cluster has no leader; the message says how many hosts are seen and how many are needed',
   }),
-  'node-gone': kind<{ readonly host: string; readonly isPlanned?: boolean }>({
+  'node-gone': kind<{ readonly host: string; readonly isPlanned?: boolean; readonly hasVolumes?: boolean }>({
     severity: 'critical',
     except: {
       applies: ({ isPlanned = false }) => isPlanned,
@@ -34,8 +34,13 @@ export const clusterKinds = {
     notifyAfterRounds: 3,
     hasOwnEvent: true,
     causes: { isLoss: true },
-    advice: ({ host }) =>
-      advice`Check its power, its network and its agent. If it will not return: ${stellwerk('hosts', 'remove', host)}`,
+    advice: ({ host, hasVolumes }) => [
+      'Check its power, its network and its agent. ',
+      hasVolumes
+        ? advice`To continue its volumes from their copies, without the last writes, switch it off and run: ${stellwerk('volumes', 'move', '--from', host)}. `
+        : '',
+      advice`If it will not return: ${stellwerk('hosts', 'remove', host)}`,
+    ],
     manual: 'gossip considers a host dead, and neither its internal proxy nor its router answers',
   }),
   'agent-down': kind<{ readonly hasSecondWriter: boolean }>({

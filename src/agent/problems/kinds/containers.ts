@@ -61,7 +61,7 @@ export const containerKinds = {
     causes: { appFailureRank: 3 },
     advice: ({ waitsFor, unconfirmed }) => {
       if (unconfirmed)
-        return advice`The host has booted, and its volume may have continued elsewhere. It starts when the host has applied the schedule of a leader, or has reached no other host for a minute, unless it was removed or refused. If the volume is in use nowhere else, run there: ${command('lithos', 'start-waiting')}`;
+        return advice`The host has booted, and its volume may have continued elsewhere. It starts when the host has the schedule of a leader, and its keeper has compared the files with a copy. If the volume is in use nowhere else, run there: ${command('lithos', 'start-waiting')}`;
       return waitsFor === undefined
         ? 'Read the log of the supervisor: master.log in the default-log-dir of lithos.'
         : `It starts when ${waitsFor} has ended, which still has its volume.`;

@@ -36,9 +36,13 @@ export class ActionRefused extends Error {
 
   readonly code: RefusalCode | undefined;
 
-  constructor({ error, code, unused, retry }: Extract<ActionAnswer, { readonly error: string }>) {
+  /** Of `may-run`. */
+  readonly host: string | undefined;
+
+  constructor({ error, code, unused, retry, host }: Extract<ActionAnswer, { readonly error: string }>) {
     super(error);
     this.code = code;
+    this.host = host;
     this.unused = unused;
     this.isPassing = retry === true;
   }

@@ -129,7 +129,8 @@ local function load_of(round)
   return round.copy_load
 end
 
---- The best host for one more copy: one that could run the programs, in a new zone, with an earlier copy, with few others.
+--- The best host for one more copy: one that could run the programs, in a new zone, with an earlier copy, with
+-- other copies of the app, with few others.
 ---@param round Round
 ---@param app AppState
 ---@param group Group
@@ -139,11 +140,15 @@ end
 local function best_host(round, app, group, names, taken)
   local zones, load, best, best_rank = {}, load_of(round), nil, math.huge
   for name in pairs(taken) do zones[round:host(name).labels.zone or ''] = true end
+  local of_app = {}
+  for _, identity in pairs(app.identities) do
+    for name in pairs(identity.copies or {}) do of_app[name] = true end
+  end
   for _, host in ipairs(round.host_list) do
     local keeper = stored.keeper(host)
     if keeper and not keeper.obstacle and not taken[host.name] then
       local rank = (promote.obstacle(app, group, host) and 4 or 0) + (zones[host.labels.zone or ''] and 2 or 0)
-        + (#stored.on(host, app, names[1]).snapshots > 0 and 0 or 1) + (load[host.name] or 0) / 1e6
+        + (#stored.on(host, app, names[1]).snapshots > 0 and 0 or 1) + (of_app[host.name] and 0 or 0.5) + (load[host.name] or 0) / 1e6
       if rank < best_rank then best, best_rank = host.name, rank end
     end
   end
@@ -255,6 +260,8 @@ function copies.step(round, app)
     for _, name in ipairs(group and group.volumes or {}) do
       local identity, wanted = app.identities[name], wanted_copies(app, spec, name)
       is_done[name], is_steady = true, is_steady and not (identity and (identity.lost or identity.away or identity.claim))
+      -- A new copy would accept the files of a host that was reset.
+      if identity and identity.copies and not stored.is_trusted(round:host(identity.host), app, name) then is_steady = false end
       if identity and wanted > 0 and stored.has_snapshots(round, identity) then
         names[#names + 1], count = name, math.max(count, wanted, copies_for_log(round, app, group or {}, identity))
       elseif identity and not (identity.lost or identity.away) then

@@ -6,6 +6,7 @@ local promote = require 'stellwerk/apps/promote'
 local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
+local writers = require 'stellwerk/apps/writers'
 local fallback = {}
 
 --- The instances that still have the volumes on their own host leave their room to their successors.
@@ -64,7 +65,7 @@ local function survey(round, app, name)
     end
   end
   if best then obstacles[best] = best_obstacle end
-  return { host = best, obstacles = obstacles }
+  return { host = best, obstacles = obstacles, fenced = identity.away and not writers.may_run(app, name) or nil }
 end
 
 --- Call it after all placements of the round.

@@ -11,6 +11,7 @@ local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local transfer = require 'stellwerk/apps/transfer'
 local volumes = require 'stellwerk/apps/volumes'
+local writers = require 'stellwerk/apps/writers'
 local move = {}
 
 ---@class MoveButton
@@ -19,6 +20,7 @@ local move = {}
 ---@field data? 'copy'|'empty'|'any' Accepts doubtful or damaged copies, starts empty, or starts empty only where there is no copy.
 ---@field careful? boolean Refuses to leave the data behind on a living host.
 ---@field lossless? boolean Refuses to continue a lost volume with a copy.
+---@field off? any The lost hosts that the operator has confirmed to be off.
 ---@field waitMs? any How long the move may wait for the runs that have the volumes.
 
 --- The programs that have the volumes, and all that share any with them. A volume that no serving program uses stands for itself.
@@ -60,6 +62,7 @@ local function doubt_about(round, app, name, host, copy)
   if copy.id and copy.generation < identity.generation then
     return ('is outdated: it has generation %d, and the volume has reached %d'):format(copy.generation, identity.generation)
   end
+  if host.name == identity.host and identity.unchecked then return 'may be outdated: no copy has confirmed it since the boot' end
   if host.name == identity.host and volumes.is_reset(identity, copy) then return 'is outdated: the volume was used later than this copy' end
   if host.name == identity.host then return identity.rival and ('is older than the copy on %s'):format(identity.rival) end
   if not copy.id and (copy.born or 0) < identity.since then return 'has no record, and may be outdated' end
@@ -73,15 +76,6 @@ end
 ---@param host Host
 ---@return string
 local function unmounted_text(host) return ('The pool of %s is not mounted. For its repair, see stellwerk status.'):format(host.name) end
-
---- A host that is only silent or cut off still runs the program.
----@param app AppState
----@param name string
----@return string
-local function switch_off_text(app, name)
-  local identity = app.identities[name]
-  return identity.away and (' Switch %s off first.'):format(identity.host) or ''
-end
 
 --- Returns the claim for one volume and a sentence about it, or nil and a refusal.
 ---@param round Round
@@ -186,12 +180,12 @@ local function from_copies(round, app, program, names, host, button)
   if not recovery then
     local has_files = volumes.has_files(volumes.copy_on(host, app, names[1]))
     local newest = button.careful and not button.data and not has_files and copies.newest(round, app, program, names, true)
-    local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there.%s'
-    return newest and { code = 'not-found', error = text:format(host.name, names[1], newest.host.name, switch_off_text(app, names[1])) } or nil
+    local text = '%s has no copy of the volume "%s", but %s has. Omit the host to continue there.'
+    return newest and { code = 'not-found', error = text:format(host.name, names[1], newest.host.name) } or nil
   end
   if recovery.is_damaged and not button.data then
     local sound = copies.newest(round, app, program, copied)
-    local way = sound and ('Omit the host to continue with the copy on %s.%s'):format(sound.host.name, switch_off_text(app, names[1]))
+    local way = sound and ('Omit the host to continue with the copy on %s.'):format(sound.host.name)
       or 'No host that can take it has a sound one. For the files, see stellwerk status.'
     local text = 'The copy of the volume "%s" on %s is damaged. %s To use the damaged copy, add --use-copy.'
     return { code = 'needs-consent', error = text:format(table.concat(copied, '", "'), host.name, way) }
@@ -217,6 +211,9 @@ local function from_copies(round, app, program, names, host, button)
       if not claims[name] then return { code = 'needs-consent', error = notes[#notes] } end
     end
   end
+  -- The former server cannot commit without the host that has its whole log.
+  local danger = writers.refusal(app, func.filter(names, function(name) return not (is_whole and name == copied[1]) end), button.off)
+  if danger then return danger end
   if recovery.is_damaged then notes[#notes + 1] = 'That copy is damaged. For the files, see stellwerk status.' end
   copies.recover(round, app, copied, recovery)
   assign_all(round, app, host, claims)
@@ -354,6 +351,8 @@ function move.apply(round, app, button)
       return { code = 'unavailable', error = text:format(host.name, name) }
     end
   end
+  danger = writers.refusal(app, func.keys(claims), button.off)
+  if danger then return danger end
   assign_all(round, app, host, claims)
   if host.name ~= home then notes[#notes + 1] = ('The data on %s is neither copied nor deleted.'):format(home) end
   app.survey = nil

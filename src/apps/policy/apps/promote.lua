@@ -7,6 +7,7 @@ local sharing = require 'stellwerk/apps/sharing'
 local silence = require 'stellwerk/apps/silence'
 local stored = require 'stellwerk/apps/stored'
 local volumes = require 'stellwerk/apps/volumes'
+local writers = require 'stellwerk/apps/writers'
 local promote = {}
 
 --- `PromoteAction` of src/apps/model/api.ts.
@@ -14,6 +15,7 @@ local promote = {}
 ---@field host? any
 ---@field snapshots? any
 ---@field ids? any
+---@field off? any
 
 --- The volumes as a program, with all programs and volumes that the release connects to them.
 ---@param spec Release?
@@ -134,6 +136,8 @@ function promote.apply(round, app, button)
       due[name], is_reading = snapshot, damage.inspect(round, app, name, host, snapshot) or is_reading
     end
   end
+  danger = writers.refusal(app, func.keys(due), button.off)
+  if danger then return danger end
   if is_reading then return damage.not_yet(host) end
   for _, name in ipairs(func.keys(due)) do
     local before = app.identities[name]

@@ -123,6 +123,13 @@ function stored.observe(round, app, name, identity)
   identity.forks = next(forks) and forks or nil
 end
 
+--- Whether the host reports the volume, and has ended the check of its files after its boot.
+---@param home Host
+---@param app AppState
+---@param name string
+---@return boolean
+function stored.is_trusted(home, app, name) return stored.keeper(home) ~= nil and not stored.on(home, app, name).verdicts end
+
 --- Keeps what the holder has learned from its copies. It no longer reports that after a restart of its agent.
 ---@param home Host
 ---@param app AppState
@@ -135,6 +142,7 @@ function stored.follow_lineage(home, app, name, identity)
   local ahead = identity.ahead or {}
   for target, verdict in pairs(facts.verdicts.copies) do ahead[target] = verdict == 'ahead' or nil end
   identity.ahead = next(ahead) and ahead or nil
+  if identity.ahead or facts.verdicts.files then identity.unchecked = not identity.ahead and facts.verdicts.files == 'unchecked' or nil end
   -- The others may have accepted the old files, whose time is later.
   for host in pairs(identity.ahead and identity.copies or {}) do
     if not ahead[host] then identity.copies[host] = 'new' end

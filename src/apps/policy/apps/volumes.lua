@@ -23,7 +23,7 @@ function volumes.has_files(copy) return copy ~= nil and copy.state ~= 'missing' 
 ---@param copy VolumeCopy
 ---@return boolean
 function volumes.is_reset(identity, copy)
-  local is_earlier = identity.ahead ~= nil or (copy.used or 0) < (identity.used or 0)
+  local is_earlier = identity.ahead ~= nil or identity.unchecked or (copy.used or 0) < (identity.used or 0)
   return copy.state == 'original' and copy.generation == identity.generation and is_earlier
 end
 

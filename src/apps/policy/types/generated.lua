@@ -482,6 +482,8 @@
 ---@field host? string
 --- Why a host cannot take them. It covers that host, their own, and those with data of the volume.
 ---@field obstacles table<string, string>
+--- Its lost host cannot write to it any more, so nobody has to confirm that it is off.
+---@field fenced? true
 
 --- The replacements of one process.
 ---@class FeedbackState
@@ -1264,6 +1266,7 @@
 ---| 'invalid'
 ---| 'limit'
 ---| 'locked'
+---| 'may-run'
 ---| 'needs-consent'
 ---| 'newer-format'
 ---| 'no-action'
@@ -1653,8 +1656,8 @@
 ---@field inspected? string
 --- The hosts whose copy of this host's volume has fallen behind.
 ---@field behind? table<string, true>
---- What the hosts of its copies have said about the live folder, while no program has had it since the boot.
----@field verdicts? StoredFacts.verdicts
+--- Present while no program has had the live folder since the boot.
+---@field verdicts? Verdicts
 --- Of the last snapshot of the live folder.
 ---@field history? StoredFacts.history
 --- The last volume that was removed under this name, while its snapshots are kept.
@@ -1668,6 +1671,7 @@
 
 ---@class StoredFacts.history
 ---@field generation number
+---@field number? number
 ---@field branches Branch[]
 
 ---@class StoredFacts.refused
@@ -1683,10 +1687,6 @@
 ---@field label string
 ---@field snapshot? string
 ---@field failure? string
-
----@class StoredFacts.verdicts
----@field generation number
----@field copies table<string, 'accepted'|'ahead'>
 
 ---@class SwitchState
 --- Identifies it in the reports of the holders.
@@ -1852,6 +1852,13 @@
 --- Only for a value that is not sealed, such as the tag of an image.
 ---@field value? string
 
+---@class Verdicts
+---@field generation number
+--- What the hosts of its copies have said about the live folder.
+---@field copies table<string, 'accepted'|'ahead'>
+--- Whether a copy or the witness rules out a reset. Absent: that is still open.
+---@field files? 'checked'|'unchecked'
+
 --- What a host has under the name of a volume.
 ---@class VolumeCopy
 --- - `original`: the folder for which the record was written.
@@ -1918,6 +1925,12 @@
 ---@field rival? string
 --- The copies with writes that the folder lacks, by the name of their host or the target of their site. It is then `outdated`.
 ---@field ahead? table<string, true>
+--- Its host has booted, and neither a copy nor `witness` rules out a reset. It is then `outdated`.
+---@field unchecked? true
+--- Its last snapshot, while no copy gets later ones. Files that descend from it have all that the copies have.
+---@field witness? VolumeState.witness
+--- No program has it, and its host starts none without a later schedule.
+---@field stopped? true
 --- Those of the last snapshot of this generation that the host has reported.
 ---@field branches? Branch[]
 --- The host is lost.
@@ -1992,6 +2005,10 @@
 ---@field cause Cause
 ---@field at number
 ---@field hurried? true
+
+---@class VolumeState.witness
+---@field number number
+---@field branch string
 
 ---@class VolumeStorage
 --- The number of other hosts with a copy. Absent: 1.

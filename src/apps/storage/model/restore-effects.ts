@@ -21,5 +21,5 @@ export function endedRunsLines(app: AppView | null, names: readonly string[]): r
 }
 
 export function mayStillRunText(host: string): string {
-  return `${host} may still run the program. If it is not off, switch it off now.`;
+  return `${host} may only be cut off, and still accept writes. Switch it off first.`;
 }

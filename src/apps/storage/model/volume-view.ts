@@ -17,7 +17,7 @@ import {
 } from '../../model/state.ts';
 import type { VolumeState } from '../../model/volume-state.ts';
 import type { HostNotes } from './host-notes.ts';
-import { type Evidence, groupOf, leadVolume, waysOut } from './ways-out.ts';
+import { type Evidence, groupOf, leadVolume, waysOut, withWholeApp } from './ways-out.ts';
 import { waysAdvice } from './ways-text.ts';
 
 export interface LostVolume {
@@ -76,7 +76,7 @@ function lossTexts(app: AppState, process: string | null, volume: string, eviden
       app.release !== undefined &&
       volumesOf(app, { process, release: app.release }).includes(volume);
     const loss = { app, volume: lead, subject: isServing ? subject : `${app.name}/${lead}`, isAway };
-    const ways = waysAdvice(waysOut(loss, evidence)).map(adviceText);
+    const ways = waysAdvice(withWholeApp(waysOut(loss, evidence), app, evidence)).map(adviceText);
     const others = adviceText(advice`For the other ways and what they lose, see: ${stellwerk('status', app.name)}`);
     return {
       summary: [fact, ways[0], others].join('. '),
@@ -149,7 +149,7 @@ function failoverTarget(app: AppState, volume: string, evidence: Evidence): stri
 
 function reasonOf(
   loss: NonNullable<VolumeState['lost']>,
-  { host, rival = 'HOST', ahead, awaited, unmounted }: VolumeState,
+  { host, rival = 'HOST', ahead, unchecked, awaited, unmounted }: VolumeState,
 ): string {
   switch (loss) {
     case 'missing':
@@ -158,6 +158,7 @@ function reasonOf(
     case 'copy':
       return `has been replaced by a copy on ${host}`;
     case 'outdated':
+      if (unchecked) return `waits for its copy, which must show that ${host} has not booted from an earlier disk`;
       return ahead === undefined
         ? `has been replaced by an outdated copy on ${host}`
         : `is older on ${host} than its copy on ${Object.keys(ahead)

@@ -19,11 +19,12 @@ export interface Evidence {
 }
 
 export interface Way {
-  /** In the order of their rank. The first four lose nothing. */
+  /** In the order of their rank. The first five lose nothing. */
   readonly kind:
     | 'host'
     | 'pool'
     | 'disk'
+    | 'check'
     | 'rival'
     | 'copy'
     | 'older-copy'
@@ -48,6 +49,12 @@ export interface Way {
   readonly obstacle?: string;
   /** That folder is known to lack writes of a copy. */
   readonly isBehind?: true;
+  /** No copy has confirmed that folder since the boot of its host. */
+  readonly isUnchecked?: true;
+  /** That lost host cannot write any more. */
+  readonly isFenced?: true;
+  /** Its command also continues the other lost volumes of this app. */
+  readonly wholeApp?: string;
   /** That data may not exist. */
   readonly isUncertain?: true;
 }
@@ -73,6 +80,8 @@ interface Situation extends Loss, Evidence {
 /** Best first. */
 export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   const situation = situationOf(loss, evidence);
+  if (!loss.isAway && situation.identity.unchecked && situation.identity.lost === 'outdated')
+    return whileUnchecked(situation);
   const copies = soundCopies(situation).map((way) => withUncopied(way, situation));
   const lossy = [
     ...copies.filter(({ kind }) => kind !== 'copy'),
@@ -86,6 +95,35 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)].map((way) =>
     withObstacle(way, situation),
   );
+}
+
+/** The folder is usually current, so no older data is offered. */
+function whileUnchecked({ identity, home, subject }: Situation): readonly Way[] {
+  const hosts = Object.entries(identity.copies ?? {}).flatMap(([host, state]) => (state === 'new' ? [] : host));
+  const command = stellwerk('volumes', 'move', subject, home, '--use-copy');
+  return [
+    { kind: 'check', host: hosts.sort().join(' or '), upToMs: null, command: null },
+    { kind: 'folder', host: home, upToMs: null, command, isUnchecked: true },
+  ];
+}
+
+/** Of each group of lost volumes, the one that stands for it. */
+export function lostLeads(app: AppState): readonly string[] {
+  const isLost = (name: string): boolean => Boolean(identityOf(app, name)?.lost || identityOf(app, name)?.away);
+  return Object.keys(app.volumes)
+    .filter((name) => leadVolume(app, groupOf(app, name).filter(isLost)) === name)
+    .sort();
+}
+
+/** Replaces the command for the best copy, if the app has several groups of lost volumes with a current copy. */
+export function withWholeApp(ways: readonly Way[], app: AppState, evidence: Evidence): readonly Way[] {
+  const isReady = ({ kind, emptied, obstacle }: Way): boolean => kind === 'copy' && !emptied && !obstacle;
+  const ready = lostLeads(app).filter((volume) =>
+    waysOut({ app, volume, subject: app.name, isAway: identityOf(app, volume)?.away === true }, evidence).some(isReady),
+  );
+  const best = ready.length > 1 && ways.find(isReady);
+  const command = stellwerk('volumes', 'move', app.name);
+  return ways.map((way) => (way === best ? { ...way, command, wholeApp: app.name } : way));
 }
 
 /** Such a way keeps its rank, because room can be made and lost data cannot be brought back. */
@@ -165,6 +203,7 @@ function original({ isAway, home: host, hosts, identity, subject }: Situation): 
       host,
       upToMs: null,
       command: isRemoved ? stellwerk('hosts', 'remove', '--undo', host) : null,
+      ...(identity.fallback?.fenced && { isFenced: true }),
     };
   if (lost === 'newer')
     return { kind: 'rival', host: rival, upToMs: null, command: stellwerk('volumes', 'move', subject, rival) };

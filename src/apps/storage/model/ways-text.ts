@@ -9,14 +9,16 @@ export function waysAdvice(ways: readonly Way[]): readonly Advice[] {
   const hasData = ways.slice(1).some(({ kind, isUncertain }) => kind !== 'empty' && kind !== 'folder' && !isUncertain);
   return ways
     .filter(({ kind, isUncertain }) => !(isUncertain && hasCurrent) && !(kind === 'empty' && hasData))
-    .flatMap((way) => [wayAdvice(way), ...(way.kind === 'host' ? [otherwiseText(way.host)] : [])]);
+    .flatMap((way) => [wayAdvice(way), ...(way.kind === 'host' ? [otherwiseText(way)] : [])]);
 }
 
-function otherwiseText(host: string): string {
-  return `Otherwise take the first of the following ways that works. Switch ${host} off first, because it may still run the program`;
+function otherwiseText({ host, isFenced }: Way): string {
+  const first = `. Switch ${host} off first, because it may still run the program. The command asks for that; in a script, add --host-is-off`;
+  return `Otherwise take the first of the following ways that works${isFenced ? '' : first}`;
 }
 
-function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isBehind, isUncertain }: Way): Advice {
+function wayAdvice(way: Way): Advice {
+  const { kind, host, upToMs, command, first, emptied, obstacle, isBehind, isUncertain, wholeApp } = way;
   const commands = first === undefined ? (command ?? '') : advice`${first}, and then: ${command ?? ''}`;
   const run =
     obstacle === undefined
@@ -32,15 +34,18 @@ function wayAdvice({ kind, host, upToMs, command, first, emptied, obstacle, isBe
       return advice`To lose nothing, run ${run} on ${host}; if that fails, see docs/reference/damage.md for the repair`;
     case 'disk':
       return `To lose nothing, mount the disk with the original on ${host}`;
+    case 'check':
+      return `To lose nothing, let ${host} answer; the process then starts by itself`;
     case 'rival':
       return advice`To continue with the newer one on ${host}: ${run}`;
     case 'copy':
-      return advice`To continue from its copy on ${host}${source}: ${run}`;
+      return advice`To continue from its copy on ${host}${source}${wholeApp ? `, together with the other lost volumes of ${wholeApp}` : ''}: ${run}`;
     case 'older-copy':
       return advice`To continue from its copy on ${host}, which was behind${source}: ${run}`;
     case 'outdated-copy':
       return advice`To continue from an outdated copy on ${host}${source}: ${run}`;
     case 'folder':
+      if (way.isUnchecked) return advice`If ${host} was not reset, continue with its folder: ${run}`;
       if (isBehind)
         return advice`To continue with the folder on ${host}, without the writes since that snapshot of its disk: ${run}`;
       return command?.args.includes('--use-copy')

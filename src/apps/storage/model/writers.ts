@@ -1,5 +1,5 @@
 // Finds the volumes to which the programs of a silent host may still write.
-import { type AppState, type AppsState, appsOf } from '../../model/state.ts';
+import { type AppState, type AppsState, appsOf, identityOf } from '../../model/state.ts';
 import type { VolumeState } from '../../model/volume-state.ts';
 
 /** Returns `APP/VOLUME` for each volume that passes the test. */
@@ -19,10 +19,22 @@ export function leasedOn(state: AppsState | null, host: string): readonly string
   return volumesWhere(appsOf(state), (identity) => identity.host === host && identity.lease !== undefined);
 }
 
+/** Whether the scheduler has lost a volume with the host, and another host has a copy of it. */
+export function hasCopiedVolume(state: AppsState | null, host: string): boolean {
+  const isCopied = ({ copies = {} }: VolumeState): boolean => Object.values(copies).some((each) => each !== 'new');
+  return volumesWhere(appsOf(state), (each) => each.host === host && each.away === true && isCopied(each)).length > 0;
+}
+
 /** Removed apps count too, because only the agent of the host can stop their programs. */
 export function mayWriteOn(state: AppsState | null, host: string): boolean {
   const hasVolume = Object.values(state?.apps ?? {}).some(({ volumes }) => Object.values(volumes).includes(host));
   return hasVolume || doubledOn(state, host).length > 0;
+}
+
+/** The lost hosts of these volumes that may still write to them, unless the operator confirms that they are off. */
+export function unfencedHosts(app: AppState | undefined, names: readonly string[]): readonly string[] {
+  const identities = names.flatMap((name) => (app && identityOf(app, name)) ?? []);
+  return [...new Set(identities.flatMap(({ away, fallback, host }) => (away && !fallback?.fenced ? host : [])))];
 }
 
 /** The hosts of the app's instances, and those that have not stopped the former program of one of its volumes. */

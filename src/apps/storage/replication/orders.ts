@@ -27,9 +27,14 @@ export interface Order {
   readonly isUnused?: true;
 }
 
-/** A holder that is behind its copies asks those again, because its newer disk may have been put back. */
-export function isOfferedTo({ lost, ahead }: VolumeState, target: string): boolean {
-  return !lost || (lost === 'outdated' && ahead?.[target] !== undefined);
+/** A holder that is behind its copies asks those again, because its newer disk may have been put back. An unchecked one asks all. */
+export function isOfferedTo({ lost, ahead, unchecked }: VolumeState, target: string): boolean {
+  return !lost || (lost === 'outdated' && (unchecked ?? ahead?.[target]) !== undefined);
+}
+
+/** Whether the programs of the volume wait because its host was reset, or may have been. */
+export function isDoubted(identity: VolumeState | undefined): boolean {
+  return (identity?.ahead ?? identity?.unchecked) !== undefined;
 }
 
 export interface Cleanup {

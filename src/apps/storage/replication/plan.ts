@@ -9,7 +9,7 @@ import { isHeld, ownIdentities } from '../claims.ts';
 import { forkOf } from '../model/diverged.ts';
 import type { KeptVolume, Snapshot } from '../model/keeper-api.ts';
 import type { Check } from './contract.ts';
-import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
+import { type Cleanup, isDoubted, isOfferedTo, type Order } from './orders.ts';
 import { awaitedFromSite, isPlainCopy, standbyCleanup, standbyOrders } from './standby-plan.ts';
 
 function isSteady({ lost, away, claim, basis }: VolumeState): boolean {
@@ -24,7 +24,7 @@ export function checkOf({ moving }: VolumeState): Check | undefined {
 /** `isBooting`: the programs with volumes have not started since the boot. */
 export function dueOrders(state: AppsState | null, hostId: string, isBooting = false): readonly Order[] {
   return [...hostOrders(state, hostId), ...standbyOrders(state, hostId)].map((order) =>
-    isBooting || order.volumes.some(({ volume }) => identityAt(state, volume)?.ahead)
+    isBooting || order.volumes.some(({ volume }) => isDoubted(identityAt(state, volume)))
       ? { ...order, isUnused: true }
       : order,
   );

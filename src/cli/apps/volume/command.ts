@@ -5,6 +5,7 @@ import { nameOf, noun } from '../../program/noun.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../remote/options.ts';
 import { onCluster } from '../../remote/session.ts';
 import { exitStatus, moveCommand } from '../commands.ts';
+import { hostIsOffOption } from '../host-off.ts';
 import { withStage } from '../stage-option.ts';
 import { exportVolume, fetchPath, importVolume, type ReadOptions } from './files.ts';
 import { list, listSnapshots, takeSnapshots } from './list.ts';
@@ -72,6 +73,7 @@ function restoreCommand(): Command {
     .description('Return volumes to an earlier state; the present one is kept')
     .argument('<volume...>', someVolumes)
     .addOption(atOption('; several ids with commas').makeOptionMandatory())
+    .addOption(hostIsOffOption())
     .action((words: readonly string[], options: ReplaceOptions & { readonly at: Moment }) =>
       onCluster(nameOf(command), options, (session) => restore(session, words, options)),
     );
@@ -133,6 +135,7 @@ function importCommand(): Command {
     .argument('[file]', 'the archive, plain or compressed with gzip or zstd; - for standard input', '-')
     .option('--host <name>', "the host for the volume (default: its present one, or that of the app's other volumes)")
     .option('--allow-empty', 'accept an archive that has no files, or only folders', false)
+    .addOption(hostIsOffOption())
     .action((word: string, file: string, options: ReplaceOptions & { readonly host?: string }) =>
       onCluster(nameOf(command), options, (session) => importVolume(session, word, file, options)),
     );

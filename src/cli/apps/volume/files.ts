@@ -123,7 +123,7 @@ export async function importVolume(
   try {
     const isNew = !view.volumes.some((volume) => volume.name === name && volume.host !== null);
     if (isNew) session.print({ app, volume: name, host }, `${app}/${name} is a new volume on ${host}.`);
-    else await announce(session, app, [name], options.yes);
+    const off = isNew ? [] : await announce(session, app, [name], options);
     const tar = await decompressed(input);
     const empty = new Error(
       'the input is not a tar archive with files, so nothing was changed; to import an empty archive, add --allow-empty',
@@ -136,7 +136,7 @@ export async function importVolume(
     );
     if (snapshot === null) throw new Error(`${host} has not named a snapshot`);
     session.print({ app, volume: name, host, snapshot }, `The archive is on ${host} as the snapshot ${snapshot}.`);
-    return await promote(session, app, [{ name, host, snapshot }], options);
+    return await promote(session, app, [{ name, host, snapshot }], { ...options, off });
   } finally {
     input.destroy();
   }

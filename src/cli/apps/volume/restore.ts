@@ -6,7 +6,7 @@ import { titleOf, volumesOn } from '../../../apps/deployment/cluster/volumes.ts'
 import { lossesOf } from '../../../apps/deployment/cluster/written.ts';
 import { keptIds, type Moment, skewText, takenWith } from '../../../apps/storage/model/choose.ts';
 import { reaches } from '../../../apps/storage/model/log-view.ts';
-import { endedRunsLines, mayStillRunText, usersOf } from '../../../apps/storage/model/restore-effects.ts';
+import { endedRunsLines, usersOf } from '../../../apps/storage/model/restore-effects.ts';
 import { reasonText } from '../../../apps/storage/model/summary.ts';
 import type { VolumesView, VolumeView } from '../../../apps/storage/model/view.ts';
 import { agoText } from '../../../base/durations.ts';
@@ -21,10 +21,11 @@ import { inSteps, partlyDoneText } from '../../remote/interrupt.ts';
 import type { WaitOptions } from '../../remote/options.ts';
 import type { Session } from '../../remote/session.ts';
 import { settle } from '../change.ts';
+import { confirmedHosts, type OffOptions } from '../host-off.ts';
 import { awayHostOf, knownState, lostAmong } from '../lost-volumes.ts';
 import { chosen, someVolumes } from './requests.ts';
 
-export interface ReplaceOptions extends WaitOptions {
+export interface ReplaceOptions extends WaitOptions, OffOptions {
   readonly yes: boolean;
 }
 
@@ -34,8 +35,13 @@ export interface Promotion {
   readonly snapshot: string;
 }
 
-/** Says what replacing the files means, and asks. */
-export async function announce(session: Session, app: string, names: readonly string[], yes: boolean): Promise<void> {
+/** Says what replacing the files means, and asks. Returns the lost hosts that the user has confirmed to be off. */
+export async function announce(
+  session: Session,
+  app: string,
+  names: readonly string[],
+  options: OffOptions & { readonly yes: boolean },
+): Promise<readonly string[]> {
   const view = await appView(session.cluster, app);
   const stops = usersOf(view, names);
   warn(...endedRunsLines(view, names), ...(await lossesOf(session.cluster, app, stops, 'The restore')));
@@ -48,9 +54,10 @@ export async function announce(session: Session, app: string, names: readonly st
       { app, stops },
       `The present files stay on ${away}, which keeps them as diverged data when it returns.`,
     );
-    warn(mayStillRunText(away));
   }
-  if (!yes) await confirm('Replace the files?');
+  const off = await confirmedHosts(session.cluster, app, names, options);
+  if (!options.yes) await confirm('Replace the files?');
+  return off;
 }
 
 /** The former host of a volume keeps its folder when it gets the schedule. */
@@ -75,7 +82,7 @@ export async function promote(
   session: Session,
   app: string,
   promotions: readonly Promotion[],
-  { deadline }: WaitOptions,
+  { deadline, off }: WaitOptions & { readonly off: readonly string[] },
 ): Promise<number> {
   const { cluster, print } = session;
   const before = await volumesOn(cluster, app);
@@ -85,7 +92,8 @@ export async function promote(
   for (const [host, group] of byHost) {
     const snapshots = Object.fromEntries(group.map(({ name, snapshot }) => [name, snapshot]));
     try {
-      const send = () => sendAction(cluster, app, { action: 'promote', host, snapshots });
+      const send = () =>
+        sendAction(cluster, app, { action: 'promote', host, snapshots, ...(off.length > 0 && { off }) });
       const answer = await (host === [...byHost.keys()].at(-1) ? send() : inSteps(partlyDoneText, send));
       revision = answer.revision;
       Object.assign(generations, answer.generations);
@@ -151,11 +159,11 @@ export async function restore(
       `The snapshot was taken together with one of ${others.map(titleOf).join(', ')}, which stays as it is. To restore all volumes, name only the app.`,
     );
   const promotions = choices.map(({ volume, snapshot, host }) => ({ name: volume.name, snapshot: snapshot.id, host }));
-  await announce(
+  const off = await announce(
     session,
     app,
     promotions.map(({ name }) => name),
-    options.yes,
+    options,
   );
-  return promote(session, app, promotions, options);
+  return promote(session, app, promotions, { ...options, off });
 }

@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { withNotes } from '../../../base/command-notes.ts';
 import { formatDuration } from '../../../base/durations.ts';
 import { whole } from '../../../base/whole-option.ts';
+import { hostIsOffOption } from '../../../cli/apps/host-off.ts';
 import { parseMoment } from '../../../cli/apps/volume/time.ts';
 import { duration } from '../../../cli/remote/duration-option.ts';
 import { type RemoteOptions, withRemoteOptions, withWaiting } from '../../../cli/remote/options.ts';
@@ -131,6 +132,7 @@ export function backupsCommand(): Command {
     )
     .addOption(atOption((ms) => restore.setOptionValue('instantMs', ms)))
     .option('--host <name>', 'where the volumes continue (default: their present host)')
+    .addOption(hostIsOffOption())
     .option('-y, --yes', 'do not ask', false);
   remote(withWaiting(restore), (session, options, volumes) => restoreVolumes(session, volumes, options));
 

@@ -3,12 +3,14 @@
 import { printCopiedAccess } from '../../../apps/deployment/cluster/copied-data.ts';
 import { appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
+import type { PromoteAction } from '../../../apps/model/api.ts';
 import { type AppsState, appsStateOf, identityOf, specOf } from '../../../apps/model/state.ts';
 import { endedRunsLines } from '../../../apps/storage/model/restore-effects.ts';
 import { groupBy } from '../../../base/group-by.ts';
 import { formatBytes } from '../../../base/quantities.ts';
 import { preciseUtcText, utcText } from '../../../base/time-text.ts';
 import { settle } from '../../../cli/apps/change.ts';
+import { confirmedHosts, type OffOptions } from '../../../cli/apps/host-off.ts';
 import { undoCommand } from '../../../cli/apps/volume/restore.ts';
 import { inSteps, partlyDoneText } from '../../../cli/remote/interrupt.ts';
 import type { WaitOptions } from '../../../cli/remote/options.ts';
@@ -25,7 +27,7 @@ import { chooseBackups, lastSaved, replayWarnings, requireSameVersions } from '.
 import { setRulesOf } from '../plan.ts';
 import { backupLines, backupsIn, backupsView, repositoryMs } from './show.ts';
 
-export interface RestoreOptions extends WaitOptions {
+export interface RestoreOptions extends WaitOptions, OffOptions {
   readonly backup?: string;
   readonly at?: number;
   /** With `at`: how far a log is replayed. */
@@ -43,7 +45,7 @@ export async function stateOf(cluster: Pick<Cluster, 'get' | 'clock'>): Promise<
 export async function promote(
   cluster: Pick<Cluster, 'get' | 'post' | 'user' | 'clock'>,
   app: string,
-  action: { readonly host: string; readonly snapshots: Readonly<Record<string, string>> },
+  action: Omit<PromoteAction, 'action'>,
   withinMs: number,
 ): Promise<number> {
   const { revision, generations = {} } = await sendAction(cluster, app, { action: 'promote', ...action });
@@ -128,6 +130,7 @@ export async function restoreVolumes(
     ...(logUntilMs !== undefined && !isExact && { logUntilMs: Math.min(logUntilMs, untilMs ?? logUntilMs) }),
   }));
   print({ backups, warnings }, ...backupLines(backups, false), ...warnings.map((text) => `warning: ${text}`));
+  const off = await confirmedHosts(cluster, app, volumes.map(nameOf), options);
   if (!options.yes) await confirm(`Stop the users of ${volumes.join(', ')}, and continue with this data?`);
 
   const progress = progressLine(process.stderr);
@@ -154,7 +157,8 @@ export async function restoreVolumes(
       host,
       snapshots: Object.fromEntries(own.map(nameOf).map((name) => [name, snapshots[name] ?? ''])),
     };
-    const restore = (): Promise<number> => promote(cluster, app, action, options.deadline);
+    const restore = (): Promise<number> =>
+      promote(cluster, app, { ...action, ...(off.length > 0 && { off }) }, options.deadline);
     revision = await (host === [...byHost.keys()].at(-1) ? restore() : inSteps(partlyDoneText, restore));
     print({ app, ...action }, `Restored on ${host}: ${own.join(', ')}. Former files there are kept.`);
   }

@@ -183,7 +183,12 @@ async function promote(work: Work, { result, generation, replacedAtMs }: Promoti
     try {
       work.signal.throwIfAborted();
       work.progress({ text: `Replacing the files of ${title}` });
-      await sendAction(cluster, app, { action: 'promote', host, snapshots: { [result.volume]: snapshot } });
+      await sendAction(cluster, app, {
+        action: 'promote',
+        host,
+        snapshots: { [result.volume]: snapshot },
+        off: work.off ?? [],
+      });
     } catch (error) {
       if (!(error instanceof ActionRefused) && error !== work.signal.reason) throw error;
       await discard(work, result);

@@ -3,6 +3,7 @@ import { withNotes } from '../../../base/command-notes.ts';
 import { collect } from '../../../cli/apps/arguments.ts';
 import { exitStatus } from '../../../cli/apps/commands.ts';
 import { builderOption, withIdentity } from '../../../cli/apps/deploy/release-options.ts';
+import { hostIsOffOption } from '../../../cli/apps/host-off.ts';
 import { stageName, withStage } from '../../../cli/apps/stage-option.ts';
 import { nameOf, noun } from '../../../cli/program/noun.ts';
 import { runOperation } from '../../../cli/remote/operations/run.ts';
@@ -156,6 +157,7 @@ function restoreCommand(): Command {
       parseInstant(text, Date.now()),
     )
     .option('--into <stage>', 'replace the data of this stage instead', stageName)
+    .addOption(hostIsOffOption())
     .option('-y, --yes', 'do not ask; required without a terminal', false)
     .action((word: Word, options: RemoteOptions & RestoreOptions) =>
       onCluster(nameOf(command), options, (session) => restore(session, word, options)),

@@ -6,6 +6,7 @@ import { inStage } from '../../../apps/project/stages/names.ts';
 import { hostsReaching } from '../../../apps/storage/model/log-view.ts';
 import { agoText } from '../../../base/durations.ts';
 import { timeText, utcText } from '../../../base/time-text.ts';
+import type { OffOptions } from '../../../cli/apps/host-off.ts';
 import { announce } from '../../../cli/apps/volume/restore.ts';
 import { runOperation } from '../../../cli/remote/operations/run.ts';
 import type { Session } from '../../../cli/remote/session.ts';
@@ -16,7 +17,7 @@ import { restore as operation } from '../agent/restore.ts';
 import { destinationOf, rangeLines, timeRefusal } from '../restore.ts';
 import { select } from './select.ts';
 
-export interface RestoreOptions {
+export interface RestoreOptions extends OffOptions {
   /** ms */
   readonly at?: number;
   readonly into?: string;
@@ -24,7 +25,7 @@ export interface RestoreOptions {
 }
 
 export async function restore(session: Session, word: string | undefined, options: RestoreOptions): Promise<number> {
-  const [{ cluster, print }, { at: atMs, into: stage, yes }] = [session, options];
+  const [{ cluster, print }, { at: atMs, into: stage }] = [session, options];
   if (atMs === undefined && stage !== undefined) throw new UsageError('--into needs a time, such as:  --at 12:03:05');
   const source = await locate(cluster, await select(session, word));
   const { app, name, title, volume, all } = source;
@@ -61,8 +62,13 @@ export async function restore(session: Session, word: string | undefined, option
       ? []
       : [`The other volumes stay as they are: ${others.map((each) => `${each.app}/${each.name}`).join(', ')}.`]),
   );
-  await announce(session, target.app, [target.volume.name], yes);
-  const code = await runOperation(session, operation, { app, name, atMs, into }, { onInterrupt: 'cancel' });
+  const off = await announce(session, target.app, [target.volume.name], options);
+  const code = await runOperation(
+    session,
+    operation,
+    { app, name, atMs, into, ...(off.length > 0 && { off }) },
+    { onInterrupt: 'cancel' },
+  );
   await printCopiedAccess(cluster, target.app, print);
   return code;
 }

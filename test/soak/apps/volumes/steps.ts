@@ -73,10 +73,10 @@ async function continueWithout(operator: Operator, lost: SoakHost, app: Database
     const { storage = [], warnings } = await operator.app(app);
     if (storage.some(({ name, host }) => name === 'data' && host !== lost.name)) return 'nothing';
     // A leader that follows the lost host needs a moment to learn of the copies.
-    return warnings.some(isWaiting) && warnings.some((text) => text.includes(`move ${subject}`)) && 'move';
+    return warnings.some(isWaiting) && warnings.some((text) => text.includes(`move ${app}`)) && 'move';
   });
   if (next === 'nothing') return;
-  const output = await operator.run(`volumes move ${subject}`);
+  const output = await operator.run(`volumes move ${subject} --host-is-off`);
   if (dataUpToIn(output) === null) throw new Error(`move reports no time: ${output}`);
 }
 

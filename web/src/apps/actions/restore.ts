@@ -1,9 +1,11 @@
+import type { PromoteAction } from '../../../../src/apps/model/api.ts';
 import { keptIds } from '../../../../src/apps/storage/model/choose.ts';
-import { usersOf } from '../../../../src/apps/storage/model/restore-effects.ts';
+import { mayStillRunText, usersOf } from '../../../../src/apps/storage/model/restore-effects.ts';
 import type { VolumesView, VolumeView } from '../../../../src/apps/storage/model/view.ts';
 import { groupBy } from '../../../../src/base/group-by.ts';
 import { type Action, commandLine, type Progress, type Result, Unconfirmed } from '../../actions/action.ts';
 import { get, post, randomToken, watch } from '../../actions/requests.ts';
+import { type Accepted, HostMayRun } from '../../actions/scheduler.ts';
 import { formatBytes } from '../../common/format.ts';
 import { keyOf, type Part, type Point, pointOf } from '../data/points.ts';
 import { localTime, quoted, restoreCommand, restoreQuestion } from '../data/restore-text.ts';
@@ -106,7 +108,7 @@ async function promote(progress: Progress, app: string, parts: readonly Part[]):
   const generations: Record<string, number> = {};
   for (const [host, group] of groupBy(parts, (part) => part.host)) {
     const snapshots = Object.fromEntries(group.map(({ volume, id }) => [volume.name, id]));
-    const answer = await send(progress, app, { action: 'promote', host, snapshots }).catch((error: Error) => {
+    const answer = await sendConfirmed(progress, app, { action: 'promote', host, snapshots }).catch((error: Error) => {
       const begun = Object.keys(generations).join(', ');
       throw begun === ''
         ? error
@@ -115,6 +117,19 @@ async function promote(progress: Progress, app: string, parts: readonly Part[]):
     Object.assign(generations, answer.generations);
   }
   return generations;
+}
+
+/** Asks whether a lost host is off, if the scheduler needs to know that. */
+async function sendConfirmed(progress: Progress, app: string, action: PromoteAction): Promise<Accepted> {
+  try {
+    return await send(progress, app, action);
+  } catch (error) {
+    const { off = [] } = action;
+    if (!(error instanceof HostMayRun) || off.includes(error.host)) throw error;
+    const { host } = error;
+    await progress.ask({ verb: `${host} is off`, effects: [], warnings: [mayStillRunText(host)] });
+    return sendConfirmed(progress, app, { ...action, off: [...off, host] });
+  }
 }
 
 /** The snapshots with the replaced files. Null: the hosts do not report all of them. */

@@ -178,7 +178,8 @@ async function restoreApp(
   }
   if (lines.length === 0) return;
   for (const text of [...chosen.warnings, ...replayWarnings(chosen.backups, advanced)]) say(`  warning: ${text}`);
-  await promote(cluster, app.name, { host, snapshots }, promotionMs);
+  // The hosts of the backup belong to a cluster that is lost, or that a drill does not reach.
+  await promote(cluster, app.name, { host, snapshots, off: Object.values(app.volumes) }, promotionMs);
   lines.forEach(say);
 }
 
