@@ -39,6 +39,7 @@ export class Violation extends Error {
 
 export interface Answer {
   readonly error?: string;
+  readonly code?: string;
   readonly retry?: boolean;
   readonly note?: string;
   readonly refusal?: string;

@@ -34,7 +34,8 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     expect(ended.code, ended.output).toBe(code);
     return ended.output;
   }
-  const status = async (to = entry) => (await start('status shop', to)).output;
+  const statusOn = async (host: AppHost) => (await start('status shop', host)).output;
+  const status = () => statusOn(entry);
   const volumes = async () => (await entry.get<AppView>('/v1/apps/shop')).storage ?? [];
   const identities = async () =>
     Object.values(appsStateOf((await entry.get<{ data: never }>('/v1/schedule')).data)?.apps.shop?.identities ?? {});
@@ -92,7 +93,9 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
   step('stays on a host that is cut off, until that is off and the operator says so', async () => {
     const { home, copy } = await places();
-    cluster.network.partition(home.number);
+    // The user's computer still reaches all hosts.
+    cluster.network.deafen(home.number, [copy.number, entry.number]);
+    for (const { number } of [copy, entry]) cluster.network.deafen(number, [home.number]);
     await expect.poll(status, rarely).toMatch(/other lost volumes of shop: stellwerk volumes move shop$/m);
     for (const line of ['move shop', 'restore shop --at now --yes'])
       expect(await run(`volumes ${line} --host-is-off`, 1)).toContain(`${home.name} still answers`);
@@ -105,7 +108,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
 
     await home.switchOn();
     await expect.poll(async () => (await home.tree.status()).boot.obstacle, patiently).toContain('without it');
-    await expect.poll(() => status(home), rarely).toContain('lithos start-waiting');
+    await expect.poll(() => statusOn(home), rarely).toContain('lithos start-waiting');
     expect(await runsOn(home)).toEqual([]);
     cluster.network.partition();
     await expect.poll(async () => (await home.tree.status()).boot.isWaiting, patiently).toBe(false);
