@@ -129,6 +129,11 @@ export class Host {
     this.startAgent();
   }
 
+  /** As `lithos start-waiting`. */
+  startWaiting(): void {
+    this.#isBooting = false;
+  }
+
   get isBusy(): boolean {
     return this.#program.busy;
   }

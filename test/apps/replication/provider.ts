@@ -41,6 +41,8 @@ export async function runProvider(seed: number, variant: Variant = {}) {
     const record = { machineId: 'one', address: '0', hardware: ['a'], host: { hostname: holder.name } };
     const machine = { machineId: world.pick(['one', 'two']), hasAddress: () => false, hardware: ['b'] };
     if ((variant.differenceOf ?? differenceOf)(record as unknown as MachineRecord, machine) === null) clone.boot();
+    // The wait for a copy would hide a clone that is not noticed, but volumes without copies have none.
+    clone.startWaiting();
     clones.push(clone);
     await run(90_000, () => {
       if (holder.schedule !== null) clone.learn(holder.schedule);
@@ -63,8 +65,9 @@ export async function runProvider(seed: number, variant: Variant = {}) {
   const { generation } = scheduler;
   await run(40_000, () => {
     const hasStarted = holder.isBusy && scheduler.generation === generation;
-    world.check('a holder behind its copy does not start', away.length > 0 || !hasStarted, holder.name);
+    world.check('a holder behind its copy does not start', !hasStarted, holder.name);
   });
+  if (away.length > 0) holder.startWaiting();
   if (kind === 'reset while a copy is replaced')
     scheduler.targets = hosts.filter((each) => ![holder, ...away].includes(each));
   await run(30_000);
