@@ -311,7 +311,7 @@ it.each([
   ['critical', 'drained', 60_000, { data: 'n2' }],
 ])('gives the severity %s to a %s host that is gone for %d ms with the volumes %j', (severity, id, nowMs, volumes) => {
   const members = [{ hostname: 'n2', liveness: 'dead', lastReportDirect: 0 }];
-  const apps = { hosts: { n2: { id } }, apps: { shop: { name: 'shop', instances: {}, volumes } } };
+  const apps = { hosts: { n2: { id } }, apps: { shop: { name: 'shop', instances: {}, identities: {}, volumes } } };
   const facts = { members, apps, nowMs, isDrained: (each: string) => each === 'drained' };
   expect(goneFindings(facts as never)).toMatchObject([{ kind: 'node-gone', severity }]);
 });
