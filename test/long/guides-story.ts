@@ -156,16 +156,16 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
     },
   },
   'lost-host': {
-    'status shop': {
+    'status wiki': {
       async before(hosts) {
-        // The scheduler may have put any volume on web3. The guide has only the database there.
-        await aside(hosts, `${place('wiki/cache-data', 'web2')}\n${place('shop/db-17', 'web3')}`);
+        // The scheduler may have put any volume on web3. The guide has these two there.
+        await aside(hosts, `${place('wiki/cache-data', 'web3')}\n${place('shop/db-17', 'web3')}`);
         await orders(101, 'add')(hosts);
         await untilCopied();
         await hosts.cutPower('web3');
-        await waitFor(hosts, `grep '^ntfy.*web3.*shop' ${receivedFile}`);
+        await waitFor(hosts, `grep '^ntfy.*web3.*wiki' ${receivedFile}`);
       },
-      prints: /stellwerk volumes move shop\/db$/m,
+      prints: /stellwerk volumes move wiki(\/[\w-]+)?$/m,
     },
     'volumes move': { after: orders(101) },
     'stellwerk setup': {
