@@ -29,7 +29,6 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
   const hosts = new StoryHosts();
   const shop = new StoryShop(hosts);
   const logins = hostNames.map((name) => `root@${name}`).join(' ');
-  const moveToCopy = 'volumes move shop/db';
   /** Paths on the laptop. */
   const packages = { released: '', current: '' };
   let backup: { readonly id: string; readonly orders: readonly number[] };
@@ -71,15 +70,10 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
       return holders[0] ?? '';
     });
 
-  /** Copies follow with a delay, so a lost host takes the latest writes with it. */
-  async function untilCopied(): Promise<void> {
-    const nowMs = Date.now();
-    await eventually('a copy with all orders', async () => {
-      const [copy] = shopIn(await status()).storage?.[0]?.copies ?? [];
-      expect(copy?.state).toBe('current');
-      expect(copy?.upTo).toBeGreaterThan(nowMs);
-    });
-  }
+  const untilProtected = (): Promise<void> =>
+    eventually('a receiver with all commits', async () =>
+      expect(shopIn(await status()).storage?.[0]?.durability?.state).toBe('synchronous'),
+    );
 
   /** The containers of all hosts, including their routers. */
   async function containers(): Promise<readonly string[]> {
@@ -191,7 +185,7 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     const old = await hosts.run('bea', `cd blog; printf new > index.html; ${line('deploy')}`);
     expect(old).toEqual({ code: 1, output: expect.stringContaining('This command is older than the cluster') });
     await hosts.installCommand(debianPackage(), ownVersion, ['bea']);
-    // The loss of a host below needs a database that waits for the operator.
+    // From here on, the database has the default.
     await shop.deploy('v2', 'web1');
   });
 
@@ -225,20 +219,19 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
     for (const ip of shop.ips) expect(await shop.ask(ip)).toBe('v3');
   });
 
-  step('move the address of a host that loses power, keep serving, and report what is missing', async () => {
+  step('move the address and the database of a host that loses power, and report that host', async () => {
     // The worst case: the host has both the address and the database.
     do {
       lost = await untilOneHolder();
       if (!hostsOf(shopIn(await status()), 'db').includes(lost)) await anna(`volumes move ${volume} ${lost}`);
       await untilHealthy();
+      await untilProtected();
       await shop.order();
-      await untilCopied();
     } while ((await untilOneHolder()) !== lost);
-    const survivors = hostsOf(shopIn(await status()), 'web').filter((host) => host !== lost);
     await hosts.cutPower(lost);
 
     await untilOneHolder();
-    await eventually('a status that names the lost host and volume', async () => {
+    await eventually('a status that names the lost host', async () => {
       const now = await status();
       expect(hosts.living).toContain(now.leader);
       expect(now.nodes.flatMap(({ hostname, liveness }) => (liveness === 'alive' ? hostname : [])).sort()).toEqual(
@@ -246,26 +239,18 @@ describe.skipIf(isSkipped)(`three hosts that begin with version ${lastRelease}`,
       );
       const problems = ungrouped(now.problems);
       expect(problems).toContainEqual(expect.objectContaining({ kind: 'node-gone', host: lost }));
-      expect(problems).toContainEqual(
-        expect.objectContaining({ kind: 'volume-lost', message: expect.stringContaining(`shop/db waits for ${lost}`) }),
-      );
-      expect(hostsOf(shopIn(now), 'db')).toEqual([]);
-      // A new instance waits for the database.
-      expect(hostsOf(shopIn(now), 'web')).toEqual(survivors);
+      expect(shopIn(now).storage?.[0]?.recovered).toMatchObject({ from: lost, whole: true });
+      expect(hostsOf(shopIn(now), 'db')).toHaveLength(1);
       const { routers } = await read<IngressView>('ingress');
       expect(routers.flatMap(({ hostname, holds }) => (holds?.includes(floatingIp) ? hostname : []))).toEqual(
         await hosts.addressHolders(),
       );
     });
-    expect(await hosts.run('anna', line('status shop'))).toEqual({
-      code: 1,
-      output: expect.stringContaining(`: stellwerk ${moveToCopy}\n`),
-    });
     for (const ip of shop.ips) expect(await shop.ask(ip)).toBe('v3');
   });
 
-  step('continue the whole app on the others by that advice, with all acknowledged orders', async () => {
-    await anna(`${moveToCopy} --host-is-off`);
+  step('have all acknowledged orders, also after the removal of that host', async () => {
+    await shop.expectOrders();
     await anna(`hosts remove ${lost}`);
     await untilHealthy();
     await untilSettled();

@@ -118,10 +118,10 @@ export function failoverLines(held: readonly Held[]): readonly string[] {
   const logOf = ({ app, volume }: Held) => identityOf(app, volume)?.log;
   const durable = held.flatMap((each) => {
     const [log, subject] = [logOf(each), `${each.app.name}/${each.volume}`];
-    if (log === undefined) return [];
+    if (log === undefined || log.manual) return [];
     return log.state === 'synchronous'
-      ? `With the removal, ${subject} (durability) continues on ${log.host} if most hosts confirm that it has all commits. Otherwise it waits for your decision.`
-      : `${subject} (durability) does not fail over, because no other host has all commits.`;
+      ? `With the removal, ${subject} continues on ${log.host} if most hosts confirm that it has all commits. Otherwise it waits for your decision.`
+      : `${subject} does not fail over, because no other host has all commits.`;
   });
   const automatic = held.filter((each) => !logOf(each) && storageOf(each.app, each.volume)?.failover === 'auto');
   if (automatic.length === 0) return durable;

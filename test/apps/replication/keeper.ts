@@ -17,7 +17,7 @@ export type ReplicationKeeper = Omit<
   | 'scrub'
   | 'salvage'
   | 'clone'
-  | Exclude<keyof LogKeeper, 'replay'>
+  | Exclude<keyof LogKeeper, 'replay' | 'moveLog'>
 >;
 
 export class KeeperProcess {

@@ -31,7 +31,7 @@ describe.each(installed(postgres))('$title with a receiver of its log', { timeou
     const end = parsePosition(await server.sql('SELECT pg_current_wal_flush_lsn()'));
     const stream = new LogStream(new LogFolder(join(server.folder, 'received', 'log')), 0, () => {});
     const login = { host: '127.0.0.1', port: server.port, user: 'stellwerk_agent', password: 'secret' };
-    stream.steer({ login, base: { system, timeline: 1, segmentBytes: 2 ** 24, end } });
+    stream.steer({ logins: [login], base: { system, timeline: 1, segmentBytes: 2 ** 24, end } });
     const ended = stream.run();
     onTestFinished(() => {
       stream.stop();

@@ -111,7 +111,7 @@ function copies.recover(round, app, names, recovery)
     if before.host_id ~= identity.host_id then stored.note_former(identity, before.host_id, is_whole and 'replayed' or 'diverged') end
     if not is_whole then stored.note_fork(round, identity, before, recovery.at) end
     volumes.note_gap(round, app, name, before, is_whole and round.now or recovery.at)
-    if not recovery.is_outdated then durability.continue(round, identity, before, is_whole) end
+    if not recovery.is_outdated then durability.continue(identity, before, is_whole) end
   end
 end
 

@@ -120,11 +120,10 @@ function durability.is_whole(round, app, name, host)
 end
 
 --- Adds the received log to the copy from which the new generation starts.
----@param round Round
 ---@param identity VolumeState
 ---@param before VolumeState
 ---@param is_whole boolean
-function durability.continue(round, identity, before, is_whole)
+function durability.continue(identity, before, is_whole)
   if not before.log then return end
   identity.replay = { generation = stored.data_generation(before) }
   if not is_whole then return end
