@@ -181,6 +181,7 @@ function checkTarget(
       (async (serves: boolean): Promise<CommandEnd> => {
         if (process.waiting && !serves) {
           const end = await runCommand(tree, name, waitingByHand(port, process.waiting));
+          if (end.kind === 'timeout') return { kind: 'no-session', reason: 'it still recovers' };
           if (process.waiting === 'always' && !(end.kind === 'ended' && end.code === 0))
             return { kind: 'no-session', reason: 'its commits do not wait for another host yet' };
         }

@@ -9,7 +9,7 @@ import type { ProgramInput } from './program/input.ts';
 import { type PostgresSetup, postgresSetupOf } from './program/postgres-setup.ts';
 import type { VolumeMount } from './program/sharing.ts';
 
-type Process = Pick<ReleaseProcess, 'database' | 'volumes' | 'port'>;
+type Process = Pick<ReleaseProcess, 'database' | 'volumes' | 'port' | 'autoscale'>;
 export type BuiltProcess = readonly [ProgramInput, Process];
 
 /** The values with which commits do not wait, or the log cannot be sent. */
@@ -74,7 +74,7 @@ export function loggedStorage(
   mounts: readonly VolumeMount[],
   given: Readonly<Record<string, VolumeStorage>>,
 ): readonly [volume: string, VolumeStorage] | null {
-  const [input, { database, volumes }] = built;
+  const [input, { database, volumes, autoscale }] = built;
   const { declared, project } = input;
   const wish = declared.keys.durability;
   // A process that is defined by hand gets its log through this key.
@@ -87,8 +87,8 @@ export function loggedStorage(
   const [name = ''] = volumes;
   const logged = { ...given[name], log: true } as const;
   if (wish === 'off' || obstacle) return [name, { ...logged, durability: 'off' }];
-  // A stage has no default, so it still needs its `failover: auto`.
-  if (!wish && project.stage) return [name, logged];
+  // A stage and a database that may sleep have no default, so they still need their `failover: auto`.
+  if (!wish && (project.stage || autoscale?.sleepAfterMs)) return [name, logged];
   const { failover, copies } = project.manifest.keys.storage?.get(name) ?? {};
   const { failover: _, ...withoutLease } = logged;
   return [

@@ -42,7 +42,7 @@ describe('the timeline of data', () => {
     });
     expect(effects).toContain('data continues on web2.');
     expect(effects).not.toContain(keptText);
-    expect(warnings).toEqual([expect.stringContaining('web1 may still run')]);
+    expect(warnings).toEqual([expect.stringContaining('web1 may only be cut off')]);
   });
 
   it('points to a newer copy of a lost volume', () => {

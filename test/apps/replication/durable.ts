@@ -246,10 +246,10 @@ export async function runDurable(seed: number, variant: Variant = {}) {
     const { name, database, agent } = host;
     const [generation, isFenced] = [database.generation ?? 0, agent?.durability.isFenced(volume) === true];
     if (database.isRunning) newest = Math.max(newest, generation);
-    if (!database.isRunning || generation === newest || agent === null || isFenced) staleSinceMs.delete(host);
+    if (!database.isRunning || generation === newest || agent === null) staleSinceMs.delete(host);
     else if (!staleSinceMs.has(host)) staleSinceMs.set(host, time.nowMs());
     const staleMs = time.nowMs() - (staleSinceMs.get(host) ?? time.nowMs());
-    world.check('a replaced server answers for at most 30 s', staleMs <= maxStaleMs, name);
+    world.check('a replaced server answers for at most 30 s', isFenced || staleMs <= maxStaleMs, name);
     world.check('the loss of a receiver fences no database', !isFenced || time.nowMs() > calmMs, name);
     if (isFenced && generation < newest) world.count('fenced server');
     if (!database.isRunning) return;

@@ -10,12 +10,13 @@ import { afterPassword } from '../../../src/features/databases/engine.ts';
 import { checkWithCompletion } from '../../../src/features/databases/first-start.ts';
 import { segmentAt } from '../../../src/features/databases/model/wal/segments.ts';
 import { postgres } from '../../../src/features/databases/postgres.ts';
+import { scriptCall } from '../../../src/features/databases/scripts.ts';
 import type { Waiting } from '../../../src/features/databases/synchronous/at-start.ts';
 import { type FolderState, LogFolder } from '../../../src/features/databases/synchronous/log-folder.ts';
 import { LogStream, type Steering, type StreamNews } from '../../../src/features/databases/synchronous/log-stream.ts';
 import { agentRole } from '../../../src/features/databases/synchronous/names.ts';
 import { PostgresPrimary } from '../../../src/features/databases/synchronous/primary.ts';
-import { roleCall } from '../../../src/features/databases/synchronous/role.ts';
+import { roleStatement } from '../../../src/features/databases/synchronous/role.ts';
 import { closeSession, openSession } from '../../../src/features/databases/synchronous/session.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
@@ -28,7 +29,9 @@ async function started(...args: readonly string[]) {
   onTestFinished(() => server.stop());
   await server.start(['--min_wal_size=32MB', ...args], '1G');
   const login = { host: '127.0.0.1', port: server.port, user: agentRole, password: 'derived' };
-  await server.run(...roleCall(server.port, login.password, true));
+  const inside = (sql: string) =>
+    server.run(...scriptCall({ engine: postgres, port: server.port }, 'inside', [sql])).then(String);
+  await inside(roleStatement(login.password, true));
   const logins = [login];
   const [primary, folder] = [new PostgresPrimary(), new LogFolder(join(server.folder, 'received', 'log'))];
   primary.use(login);
@@ -72,7 +75,7 @@ async function started(...args: readonly string[]) {
     await until(async () => (await look()).hasWaiters);
     return { done };
   }
-  return { server, client, logins, primary, folder, connect, look, baseNow, receive, engage, insert, blocked };
+  return { server, client, logins, inside, primary, folder, connect, look, baseNow, receive, engage, insert, blocked };
 }
 
 describe.each(installed(postgres))('the log of $title on another host', { timeout: 180_000 }, () => {
@@ -190,6 +193,26 @@ describe.each(installed(postgres))('the log of $title on another host', { timeou
     await server.sql(statement);
     await server.sql('SELECT pg_reload_conf()');
     await expect.poll(look, patiently).toMatchObject({ awaited: null, isLax: true });
+  });
+
+  it('can be given up on a server that no longer admits the agents', async () => {
+    const { server, primary, inside, look, engage, blocked } = await started();
+    await engage();
+    const { done } = await blocked();
+    await server.run('sh', '-c', 'echo "host all postgres 127.0.0.1/32 trust" > "$PGDATA/pg_hba.conf"');
+    await inside('SELECT pg_reload_conf()');
+    const isRefused = (): Promise<boolean> => {
+      primary.close();
+      return look().then(
+        () => false,
+        (error) => error.code === '28000',
+      );
+    };
+    await until(isRefused);
+    primary.useInside(inside);
+    expect(await look()).toMatchObject({ awaited: epoch, received: null, hasWaiters: true, isLax: false });
+    await primary.await(null);
+    await done;
   });
 
   it('is watched on a server that ends idle sessions', async () => {

@@ -64,6 +64,20 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     expect(await awaited()).toBe(awaitedBefore);
   });
 
+  step('commits unprotected while pg_hba.conf keeps the agents out, and says so', async () => {
+    await ledger.protected();
+    const setRule = async (command: string) => {
+      await ledger.run(`exec ledger/db -- sed -i ${command} /var/lib/postgresql/data/pg_hba.conf`);
+      const sessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'stellwerk_agent'";
+      await ledger.run('db console -- -Atq', `SELECT pg_reload_conf(); SELECT pg_sleep(0.5); ${sessions}`);
+    };
+    await setRule('1ihost\tall\tstellwerk_agent\tall\treject');
+    await expect.poll(awaited, patiently).toBe('');
+    await ledger.resumed();
+    await expect.poll(() => ledger.status(), patiently).toContain('must admit the role stellwerk_agent');
+    await setRule('1d');
+  });
+
   step('stops answering on a host that is cut off, and continues on the other side', async () => {
     const { holder, receiver } = await ledger.protected();
     await ledger.underWrites(async () => {
@@ -72,6 +86,9 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
       const readsOldData = () =>
         ledger.sql('SELECT 1', holder).then(Boolean, (error) => !/refused/.test(error.message));
       await expect.poll(readsOldData, patiently).toBe(false);
+      await holder.restartAgent();
+      await sleep(3_000);
+      expect(await readsOldData()).toBe(false);
       ledger.cluster.network.partition();
     });
     await expect.poll(async () => (await ledger.volume()).host, patiently).toBe(receiver.name);
@@ -118,6 +135,18 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     const sql = 'INSERT INTO entries VALUES (-1); SHOW synchronous_standby_names;';
     expect(await ledger.run('db console --stage trial -- -Atq', sql)).toBe('\n');
     await ledger.run('apps remove --stage trial --yes');
+  });
+
+  step('starts with a script that commits on the socket first', async () => {
+    await ledger.protected();
+    const script = [
+      'docker-entrypoint.sh postgres -c listen_addresses= &',
+      "until psql -h /tmp -U postgres -c 'CREATE TABLE early ()' app; do sleep 0.2; done",
+      'kill -TERM $! && wait; exec docker-entrypoint.sh postgres',
+    ];
+    await ledger.deploy(undefined, { run: ['sh', '-c', script.join('\n')] });
+    await ledger.protected();
+    expect(await ledger.sql('SELECT count(*) FROM early')).toBe('0');
   });
 
   step('waits with strict until another host has the log, also after a failover', async () => {

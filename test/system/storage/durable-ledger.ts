@@ -58,11 +58,17 @@ export class Ledger {
     return this.cluster.stop();
   }
 
-  deploy(durability?: string): Promise<string> {
+  deploy(durability?: string, keys: object = {}): Promise<string> {
     const update = { watch: '0s', drain: '0s' };
     const manifest = {
       databases: {
-        db: { image: 'postgres:17', memory: '128Mi', update: { watch: '0s' }, ...(durability && { durability }) },
+        db: {
+          image: 'postgres:17',
+          memory: '128Mi',
+          update: { watch: '0s' },
+          ...(durability && { durability }),
+          ...keys,
+        },
       },
       prepare: `psql "$DATABASE_URL" -c 'CREATE TABLE IF NOT EXISTS entries (id int PRIMARY KEY)'`,
       ...{ run: 'httpd -f -p 8000 -h /www', port: 8000, check: '/cgi-bin/page', instances: 3, memory: '64Mi' },

@@ -47,6 +47,13 @@ export const unguarded: GuardState = {
   isFenced: false,
 };
 
+/** For a server that was fenced before the start of the agent. */
+export const stillFenced: GuardState = {
+  ...unguarded,
+  doubt: { position: Number.POSITIVE_INFINITY, sinceMs: Number.NEGATIVE_INFINITY },
+  isFenced: true,
+};
+
 export type GuardEffect =
   /** Ask for the votes. */
   | { readonly kind: 'release'; readonly epoch: number }
@@ -117,7 +124,7 @@ function stepWaiting(before: GuardState, input: GuardInput): GuardStep {
   if (isPromised) return { state: { ...state, confirmed: before.confirmed }, effect: { kind: 'release', epoch } };
   if (next === sight.awaited) {
     const confirmed = log.state === 'ending' ? log.epoch : undefined;
-    return { state: { ...state, confirmed }, effect: rest(epoch === null ? 'steady' : 'changing') };
+    return { state: { ...state, confirmed }, effect: rest(epoch === null || sight.isLax ? 'steady' : 'changing') };
   }
   if (sight.awaited !== null && sight.awaited > state.released)
     return { state, effect: { kind: 'release', epoch: sight.awaited } };

@@ -2,7 +2,16 @@
 import { errorText } from '../../../base/error-text.ts';
 import type { LogFacts, LogState } from '../../model/durability.ts';
 import type { ReplicationClock } from '../replication/clock.ts';
-import { type GuardEffect, released, type Sight, type stepGuard, unguarded, unseen } from './guard-step.ts';
+import {
+  type GuardEffect,
+  type GuardState,
+  released,
+  type Sight,
+  type stepGuard,
+  stillFenced,
+  unguarded,
+  unseen,
+} from './guard-step.ts';
 import type { DurableVolume } from './plan.ts';
 import type { LogVotes } from './votes.ts';
 
@@ -24,7 +33,7 @@ export interface GuardOptions {
   readonly clock: ReplicationClock;
   readonly hostId: string;
   readonly primary: Primary;
-  readonly votes: Pick<LogVotes, 'released' | 'collect'>;
+  readonly votes: Pick<LogVotes, 'released' | 'collect' | 'isFenced' | 'noteFence'>;
   readonly onChange: () => void;
 }
 
@@ -37,7 +46,7 @@ const quietMs = 30_000;
 export class Guard {
   readonly #options: GuardOptions;
   #volume: DurableVolume;
-  #state = unguarded;
+  #state: GuardState;
   #isInBarrier = false;
   #isStopped = false;
   /** Null: a pass is under way. */
@@ -49,6 +58,7 @@ export class Guard {
 
   constructor(options: GuardOptions, volume: DurableVolume) {
     [this.#options, this.#volume, this.#hurriesUntilMs] = [options, volume, options.clock.nowMs() + hurryMs];
+    this.#state = options.votes.isFenced(volume.identity) ? stillFenced : unguarded;
     void this.#run();
   }
 
@@ -71,7 +81,7 @@ export class Guard {
 
   get problem(): string | undefined {
     if (this.#state.isFenced && !this.isDeposed)
-      return `the database with the volume ${this.#volume.volume} refuses connections until its receiver or a majority of the hosts answers, because it may have continued on another host`;
+      return `the database with the volume ${this.#volume.volume} refuses connections until a majority of the hosts answers, because it may have continued on another host`;
     const failure = this.#failure;
     if (!failure || this.#options.clock.nowMs() - failure.sinceMs < quietMs) return undefined;
     return `the agent cannot set the receiver of the database with the volume ${this.#volume.volume}: ${failure.text}`;
@@ -110,6 +120,7 @@ export class Guard {
     let pauseMs: number = pausesMs.failed;
     try {
       pauseMs = await this.#pass();
+      if (!this.#isStopped) this.#options.votes.noteFence(this.#volume.identity, this.#state.isFenced);
       this.#failure = undefined;
     } catch (error) {
       this.#state = unseen(this.#state);

@@ -9,19 +9,14 @@ import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { LogFolder } from '../../../features/databases/synchronous/log-folder.ts';
 import type { Steering, StreamNews } from '../../../features/databases/synchronous/log-stream.ts';
-import { agentRole } from '../../../features/databases/synchronous/names.ts';
-import { PostgresPrimary } from '../../../features/databases/synchronous/primary.ts';
-import { roleCall } from '../../../features/databases/synchronous/role.ts';
-import { type Login, stateOf } from '../../../features/databases/synchronous/session.ts';
+import type { Login } from '../../../features/databases/synchronous/session.ts';
 import type { ReceiverData } from '../../../features/databases/synchronous/worker.ts';
 import { NewerFormat } from '../../../formats/table.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
-import { runCommand } from '../../host/run-command.ts';
 import type { ReceptionFailure } from '../../model/durability.ts';
-import { containerName } from '../../model/state.ts';
 import { wayTo } from '../../model/ways.ts';
 import type { StorageContext } from '../context.ts';
-import type { Primary } from './guard.ts';
+import { localPrimary } from './local-primary.ts';
 import { agentAccounts, precedingAccounts } from './logins.ts';
 import { type DurableVolume, keyText, type LogKey, serverOf } from './plan.ts';
 import type { LogStore, Reception } from './receiver.ts';
@@ -42,55 +37,8 @@ export function postgresPorts(context: Context): DurabilityPorts {
       read: () => readFileSync(file, 'utf8'),
       write: (text) => replaceFile(file, text, { durable: true }),
     },
-    newPrimary: () => primaryOf(context),
+    newPrimary: () => localPrimary(context),
     store: logStore(context),
-  };
-}
-
-/** The role is missing, has another password, or has lost its rights. */
-const loginErrors = ['28P01', '28000', '42501'];
-/** A repair does not help against every refusal. */
-const repairPauseMs = 5_000;
-
-function primaryOf(context: Context): Primary {
-  const server = new PostgresPrimary();
-  let lastRepair = { key: '', atMs: 0 };
-
-  async function repairRole(container: string, { port, password }: Login, serves: boolean): Promise<void> {
-    const [key, atMs] = [`${container} ${serves}`, performance.now()];
-    if (key === lastRepair.key && atMs - lastRepair.atMs < repairPauseMs) return;
-    lastRepair = { key, atMs };
-    const command = { words: roleCall(port, password, serves), timeoutMs: 10_000 };
-    const end = await runCommand(context.tree.client(), container, command);
-    if (end.kind === 'ended' && end.code === 0) return;
-    throw new Error(`the role ${agentRole} cannot be created: ${'reason' in end ? end.reason : end.output.trim()}`);
-  }
-
-  return {
-    async look(volume) {
-      const instance = serverOf(volume);
-      const name = instance && containerName(volume.app.name, instance.key);
-      const { phase, network } = context.containers().find((each) => each.name === name) ?? {};
-      const isDraining = network?.door === 'draining';
-      if (!name || !network?.port || !(isDraining ? server.isConnected : phase === 'running')) {
-        server.close();
-        return null;
-      }
-      const login = { host: network.address, port: network.port, ...agentAccounts(context.keys, volume)[0] } as Login;
-      server.use(login);
-      if (isDraining && (await server.leaveIfLast())) return null;
-      const [epoch, isOpen] = [volume.identity.log?.epoch ?? 0, network.door === 'open'];
-      const { hasWaiters, ...report } = await server.look(epoch).catch(async (error) => {
-        if (!loginErrors.includes(stateOf(error) ?? '')) throw error;
-        await repairRole(name, login, isOpen);
-        return server.look(epoch);
-      });
-      return { ...report, isReachable: hasWaiters || isOpen, isEnding: isDraining };
-    },
-    await: (epoch) => server.await(epoch),
-    barrier: (epoch) => server.barrier(epoch),
-    evict: () => server.evict(),
-    close: () => server.close(),
   };
 }
 

@@ -53,6 +53,16 @@ export class LogVotes {
     return { released: this.released(id) || undefined, sealed: isSealed ? basis.epoch : undefined };
   }
 
+  /** Whether this host has shut its server of this generation. That must outlast the agent. */
+  isFenced({ id, generation }: VolumeState): boolean {
+    return this.#ballots[`${id} fenced`] === generation;
+  }
+
+  noteFence(identity: VolumeState, isFenced: boolean): void {
+    if (this.isFenced(identity) !== isFenced)
+      this.#store({ ...this.#ballots, [`${identity.id} fenced`]: isFenced ? identity.generation : 0 });
+  }
+
   /** Votes on the failovers in the schedule. The scheduler counts the votes in the facts. */
   seal(): void {
     const { steps, state } = this.#options;

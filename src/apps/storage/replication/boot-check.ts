@@ -75,7 +75,8 @@ function needsVerdict(state: AppsState, { move, target }: Order): boolean {
 function isWithheld(state: AppsState, volume: string): boolean {
   const [app = '', name = ''] = volume.split('/');
   const [found, identity] = [state.apps[app], identityAt(state, volume)];
-  return found !== undefined && identity !== undefined && isDoubted(identity) && !isHeld(found, name, identity.host);
+  if (found === undefined || identity === undefined) return false;
+  return (isDoubted(identity) || identity.unmounted === true) && !isHeld(found, name, identity.host);
 }
 
 /** Whether this host knows which copies to ask, and can offer them its files. `list` is null until its keeper answers. */

@@ -16,7 +16,21 @@ aside() { sql -d template1 -v live="$database" "$@"; }
 databases() { aside -c "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1"; }
 
 do_ready() { aside -c ''; }
-do_run() { add_option synchronous_commit=local; printf %s "$1" | aside; }
+# The port is open while the server still recovers.
+do_run() {
+  while [ "$(pg_isready -q -d template1 || echo $?)" = 1 ]; do sleep 0.2; done
+  add_option synchronous_commit=local
+  printf %s "$1" | aside
+}
+# The socket also leads to a server that does not listen yet. Its folder is in the lock file.
+do_inside() {
+  for option in synchronous_commit=local default_transaction_read_only=off search_path=pg_catalog; do add_option "$option"; done
+  export PGDATABASE=template1
+  socket=$(sed -n 5p "${PGDATA:-}/postmaster.pid" 2> /dev/null) || :
+  ! sql -h "$socket" -c '' 2> /dev/null || PGHOST=${socket:-$PGHOST}
+  way=$(way_in)
+  sql ${way:+"$way"} -c "$1"
+}
 do_login() { printf '%s\0' "$PGUSER" "$PGPASSWORD" "$database"; }
 
 # The app is a superuser, so it can take the reserved connections too. Those for replication are counted apart, and can

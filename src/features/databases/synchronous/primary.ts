@@ -21,13 +21,20 @@ const overridden = "SELECT FROM pg_settings WHERE name = 'synchronous_standby_na
 export class PostgresPrimary {
   #login: Login | undefined;
   #client: Client | undefined;
+  #inside: ((sql: string) => Promise<string>) | undefined;
   /** An option of the server hides our setting. */
   #isOverridden = false;
 
   /** Another login, as after a restart, gets another connection. */
   use(login: Login): void {
     if (JSON.stringify(login) !== JSON.stringify(this.#login)) this.close();
-    this.#login = login;
+    [this.#login, this.#inside] = [login, undefined];
+  }
+
+  /** For a server that admits no login. `run` returns the output of psql in its container. */
+  useInside(run: (sql: string) => Promise<string>): void {
+    this.close();
+    this.#inside = run;
   }
 
   get isConnected(): boolean {
@@ -108,6 +115,10 @@ WHERE client_addr <> '127.0.0.1' AND pid <> pg_backend_pid() AND application_nam
   }
 
   async #ask(sql: string): Promise<Readonly<Record<string, unknown>>> {
+    if (this.#inside !== undefined) {
+      const output = await this.#inside(sql.startsWith('SELECT') ? `SELECT to_json(t) FROM (${sql}) AS t` : sql);
+      return JSON.parse(/^\{.*/m.exec(output)?.[0] ?? '{}');
+    }
     const isNew = this.#client === undefined;
     this.#client ??= await this.#open({ queryMs });
     try {

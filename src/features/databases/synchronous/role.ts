@@ -1,7 +1,5 @@
 // The agents log in with a role of their own, because the password of the superuser belongs to the user.
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
-import { postgres } from '../postgres.ts';
-import { scriptCall } from '../scripts.ts';
 import { agentRole } from './names.ts';
 
 /** All hosts arrive at the same password, so none has to store it. */
@@ -18,19 +16,11 @@ function verifierOf(password: string): string {
   return `SCRAM-SHA-256$${rounds}:${salt.toString('base64')}$${stored}:${keyOf('Server Key').toString('base64')}`;
 }
 
-/**
- * The command for the container of the server that creates or repairs the role. The images trust connections from there.
- * Before the server `serves`, it acts only if commits wait, because a new role would hide an unfinished first start.
- */
-export function roleCall(port: number, password: string, serves: boolean): readonly string[] {
-  const statements = [
-    'SET synchronous_commit = local; SET default_transaction_read_only = off; SET search_path = pg_catalog',
-    `DO $role$ BEGIN
-IF NOT ${serves} AND current_setting('synchronous_standby_names') = '' THEN RETURN; END IF;
+/** Creates or repairs the role. Before the server `serves`, it acts only if commits wait, because a new role would hide an unfinished first start. */
+export function roleStatement(password: string, serves: boolean): string {
+  return `DO $role$ BEGIN
+IF pg_is_in_recovery() OR NOT ${serves} AND current_setting('synchronous_standby_names') = '' THEN RETURN; END IF;
 IF to_regrole('${agentRole}') IS NULL THEN CREATE ROLE ${agentRole}; END IF;
 ALTER ROLE ${agentRole} LOGIN SUPERUSER REPLICATION VALID UNTIL 'infinity' PASSWORD '${verifierOf(password)}';
-END $role$`,
-  ];
-  const words = ['-Xqw', ...statements.flatMap((each) => ['-c', each])];
-  return scriptCall({ engine: postgres, port, database: 'template1' }, 'console', words);
+END $role$`;
 }
