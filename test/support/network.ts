@@ -149,11 +149,14 @@ export class Network {
     ip(this.#name, `link set host${host} ${isConnected ? 'master lan' : 'nomaster'}`);
   }
 
-  /** From now on, a host drops the packets of exactly these others. This process still reaches it. Needs nft(8). */
-  deafen(host: number, others: readonly number[]): void {
+  /**
+   * From now on, a host drops the packets of exactly these others. This process still reaches it. Needs nft(8). Packets
+   * that the host forwards to its containers are dropped only with the hook `prerouting`.
+   */
+  deafen(host: number, others: readonly number[], hook: 'input' | 'prerouting' = 'input'): void {
     const table = `table ip ${this.#name}`;
     const rules = others.map((other) => `ip saddr ${this.ipOf(other)} drop`).join('\n');
-    const chain = `chain in { type filter hook input priority 0\n${rules}\n}`;
+    const chain = `chain in { type filter hook ${hook} priority 0\n${rules}\n}`;
     this.run(host, ['nft', '-f', '-'], `add ${table}\ndelete ${table}\n${table} {\n${chain}\n}\n`);
   }
 

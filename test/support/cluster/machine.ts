@@ -61,17 +61,35 @@ export class Machine {
   /** Translates a pid of the machine into one that this process can use. */
   outerPid(pid: number): number {
     const depth = pidsOf(this.#init).length - 1;
-    const namespace = readlinkSync(`/proc/${this.#init}/ns/pid`);
-    const isInside = (outer: number): boolean => {
-      const level = pidsOf(outer).length - 1;
-      if (level > depth) return isInside(Number(statusOf(outer, 'PPid')));
-      return level === depth && readlinkSync(`/proc/${outer}/ns/pid`) === namespace;
-    };
-    const found = readdirSync('/proc')
-      .map(Number)
-      .find((outer) => pidsOf(outer)[depth] === pid && isInside(outer));
+    const found = allPids().find((outer) => pidsOf(outer)[depth] === pid && this.#has(outer, depth));
     if (found === undefined) throw new Error(`the machine has no process ${pid}`);
     return found;
+  }
+
+  /** Stops all its processes, while its kernel still answers. Returns the function that lets them continue. */
+  freeze(): () => void {
+    const depth = pidsOf(this.#init).length - 1;
+    const stopped = new Set<number>();
+    const others = () => allPids().filter((pid) => pid !== this.#init && !stopped.has(pid) && this.#has(pid, depth));
+    // A process may start another one before it stops.
+    for (let found = others(); found.length > 0; found = others()) {
+      for (const pid of found) {
+        stopped.add(pid);
+        signalUnlessEnded(pid, 'SIGSTOP');
+      }
+    }
+    return () => {
+      // nsenter(1) stops when its child does.
+      const parents = childrenOf(process.pid).filter((pid) => childrenOf(pid).some((child) => stopped.has(child)));
+      for (const pid of [...stopped, ...parents]) signalUnlessEnded(pid, 'SIGCONT');
+    };
+  }
+
+  /** `depth`: that of the machine's pid namespace. */
+  #has(outer: number, depth: number): boolean {
+    const level = pidsOf(outer).length - 1;
+    if (level > depth) return this.#has(Number(statusOf(outer, 'PPid')), depth);
+    return level === depth && namespaceOf(outer) === namespaceOf(this.#init);
   }
 
   /** Resolves when all its processes have ended. */
@@ -92,6 +110,27 @@ export async function endProgram(parent: ChildProcess, signal: NodeJS.Signals): 
 
 export function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null;
+}
+
+export function signalUnlessEnded(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+function allPids(): readonly number[] {
+  return readdirSync('/proc').map(Number).filter(Number.isInteger);
+}
+
+/** Null if the process has ended. */
+function namespaceOf(pid: number): string | null {
+  try {
+    return readlinkSync(`/proc/${pid}/ns/pid`);
+  } catch {
+    return null;
+  }
 }
 
 /** The pid of a process in each of its namespaces, outermost first. */

@@ -11,9 +11,10 @@ import { clusterObstacle, DeployCluster } from '../../support/cluster/deploy-clu
 import { stellwerk } from '../../support/cluster/host.ts';
 import { poolsObstacle } from '../../support/cluster/pool.ts';
 import { serveImages } from '../../support/cluster/registry.ts';
+import { withLibraries } from '../../support/libraries.ts';
 import { succeed } from '../../support/running.ts';
 import { missingPrograms } from '../../support/skipped.ts';
-import { postgresImage, psqlImage } from '../../support/stack-images.ts';
+import { nssWrapper, postgresImage, psqlImage, upgradeTools } from '../../support/stack-images.ts';
 
 const version = postgresVersion() ?? '';
 const long = { limitMs: 240_000, intervalMs: 300 };
@@ -29,16 +30,32 @@ printf 'Content-Type: text/plain\\r\\n\\r\\n'
 [ -z "$QUERY_STRING" ] || { PGCONNECT_TIMEOUT=2 psql -XAtq "$DATABASE_URL" -c "$(httpd -d "$QUERY_STRING")" 2>&1 && echo done; }
 `;
 
+export interface LedgerOptions {
+  /** The number of `db upgrade` for which the registry has images. All tags have the installed version. */
+  readonly upgrades?: number;
+  readonly poolBytes?: number;
+  /** Runs before the first boot of each host. */
+  readonly prepare?: (host: AppHost) => void;
+}
+
+const lastMajor = 17;
+
 export class Ledger {
   readonly cluster = new DeployCluster(3, 'disk');
-  readonly title = 'ledger/db-17';
+  /** The tag of the image that serves. Whoever upgrades the database sets it. */
+  major = lastMajor;
   /** When each commit was acknowledged. */
   readonly acknowledged = new Map<number, number>();
   #env: NodeJS.ProcessEnv = {};
   #count = 0;
 
-  async start(): Promise<void> {
+  get title(): string {
+    return `ledger/db-${this.major}`;
+  }
+
+  async start({ upgrades = 0, poolBytes = 2 ** 30, prepare = () => {} }: LedgerOptions = {}): Promise<void> {
     const { cluster } = this;
+    this.major = lastMajor - upgrades;
     // A failover is timed against the detection of a lost host and the election.
     cluster.timing = 'lan';
     const share = `/usr/share/postgresql/${version}/extension`;
@@ -46,9 +63,23 @@ export class Ledger {
       `/usr/lib/postgresql/${version}/lib/amcheck.so`,
       ...readdirSync(share).flatMap((name) => (name.startsWith('amcheck') ? join(share, name) : [])),
     ].map((path) => ({ name: path.slice(1), mode: 0o755, content: readFileSync(path) }));
-    const tools = ['psql', 'pg_dump', 'pg_restore', 'pg_amcheck'];
-    const images = await Promise.all([postgresImage(version, tools, amcheck), psqlImage(version)]);
-    [this.#env] = await Promise.all([serveImages(cluster, images), cluster.start({ pool: { bytes: 2 ** 30 } })]);
+    const tools = [
+      'psql',
+      'pg_dump',
+      'pg_restore',
+      'pg_amcheck',
+      ...(upgrades > 0 ? ['pg_dumpall', ...upgradeTools] : []),
+    ];
+    const files = [...amcheck, ...(upgrades > 0 ? withLibraries([nssWrapper() ?? '']) : [])];
+    const [server, client] = await Promise.all([postgresImage(version, tools, files), psqlImage(version)]);
+    const servers = Array.from({ length: upgrades + 1 }, (_, age) => ({
+      ...server,
+      name: `postgres:${lastMajor - age}`,
+    }));
+    [this.#env] = await Promise.all([
+      serveImages(cluster, [...servers, client]),
+      cluster.start({ pool: { bytes: poolBytes }, prepare }),
+    ]);
     ensureText(this.#path('Dockerfile'), 'FROM psql:17\nCOPY page /www/cgi-bin/page\n');
     ensureText(this.#path('page'), page, 0o755);
     await this.deploy();
@@ -59,11 +90,16 @@ export class Ledger {
   }
 
   deploy(durability?: string, keys: object = {}): Promise<string> {
+    this.writeManifest(this.major, durability, keys);
+    return this.run('deploy');
+  }
+
+  writeManifest(major: number, durability?: string, keys: object = {}): void {
     const update = { watch: '0s', drain: '0s' };
     const manifest = {
       databases: {
         db: {
-          image: 'postgres:17',
+          image: `postgres:${major}`,
           memory: '128Mi',
           update: { watch: '0s' },
           ...(durability && { durability }),
@@ -75,11 +111,10 @@ export class Ledger {
       ...{ tls: 'off', update, stages: { '*': { instances: 1 } } },
     };
     ensureText(this.#path('stellwerk.yaml'), stringify(manifest));
-    return this.run('deploy');
   }
 
-  async run(words: string, input?: string): Promise<string> {
-    return (await succeed(this.#start(words, input))).stdout;
+  async run(words: string, input?: string, at?: AppHost): Promise<string> {
+    return (await succeed(this.#start(words, input, at))).stdout;
   }
 
   async status(at?: AppHost): Promise<string> {
@@ -94,8 +129,12 @@ export class Ledger {
     return body.slice(0, -'done\n'.length).trim();
   }
 
+  nextId(): number {
+    return ++this.#count;
+  }
+
   async write(): Promise<boolean> {
-    const [id, hosts] = [++this.#count, this.cluster.hosts.filter(({ isOn }) => isOn)];
+    const [id, hosts] = [this.nextId(), this.cluster.hosts.filter(({ isOn }) => isOn)];
     const isStored = await this.sql(`INSERT INTO entries VALUES (${id})`, hosts[id % hosts.length]).then(
       () => true,
       () => false,
@@ -124,9 +163,9 @@ export class Ledger {
   }
 
   /** The acknowledged commits that the database lacks. */
-  async missing(): Promise<readonly number[]> {
+  async missing(through?: AppHost): Promise<readonly number[]> {
     const ids = [...this.acknowledged.keys()];
-    const rows = await this.cluster.untilPasses('the rows', () => this.sql('SELECT id FROM entries'), long);
+    const rows = await this.cluster.untilPasses('the rows', () => this.sql('SELECT id FROM entries', through), long);
     const present = new Set(rows.split('\n').map(Number));
     return ids.filter((id) => !present.has(id));
   }
@@ -135,8 +174,9 @@ export class Ledger {
     return this.run('exec ledger/db -- pg_amcheck -h 127.0.0.1 -U postgres --install-missing --heapallindexed app');
   }
 
-  async volume(): Promise<StorageView> {
-    return (await this.cluster.entry.get<AppView>('/v1/apps/ledger')).storage?.[0] as StorageView;
+  async volume(at: AppHost = this.cluster.entry): Promise<StorageView> {
+    const { storage } = await at.get<AppView>('/v1/apps/ledger');
+    return storage?.find(({ name }) => name === `db-${this.major}`) as StorageView;
   }
 
   /** Waits until a living host has every commit. */
