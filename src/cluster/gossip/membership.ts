@@ -43,6 +43,7 @@ export function meet(draft: Edit, { me, report, message }: GossipPacket, addr: s
     seenAt: known.seenAt,
     knownSinceMs: known.knownSinceMs,
     lastReportDirectMs: atMs,
+    isExcused: known.isExcused === true && message.kind !== 'ack',
     lastSignMs: outdated ? known.lastSignMs : atMs,
     lastProbe: known.lastProbe,
     probesSent: known.probesSent,

@@ -137,9 +137,11 @@ function fail(draft: Edit, seq: number): void {
   const missed = probe.nacksExpected === 0 ? 1 : probe.nacksExpected - probe.nacks;
   state.health = adjusted(state.config, state.health, missed);
   const peer = state.peers.get(probe.target);
-  // A packet that the node sent by itself counts as an answer.
-  if (peer === undefined || (peer.lastReportDirectMs ?? Number.NEGATIVE_INFINITY) > probe.sentMs) return;
-  accuse(draft, probe.target, state.self.id, peer.record.incarnation);
+  if (peer === undefined) return;
+  // A packet that the node sent by itself counts as an answer, but only once: a node that hears nothing still sends.
+  const hasSent = (peer.lastReportDirectMs ?? Number.NEGATIVE_INFINITY) > probe.sentMs;
+  if (hasSent && !peer.isExcused) put(draft, { ...peer, isExcused: true });
+  else accuse(draft, probe.target, state.self.id, peer.record.incarnation);
 }
 
 export function answered(draft: Edit, from: string, seq: number, wallMs: number): void {

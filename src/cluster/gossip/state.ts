@@ -17,6 +17,8 @@ export interface Peer {
   readonly knownSinceMs: number;
   /** Time of its last direct packet; null: never. */
   readonly lastReportDirectMs: number | null;
+  /** Another packet has counted as its answer to a probe, and it has sent no ack since. */
+  readonly isExcused?: boolean;
   /** Last time at which the node was known to be alive, directly or through others. Silence is measured from here. */
   readonly lastSignMs: number;
   readonly lastProbe: { readonly atMs: number; readonly addr: string } | null;
