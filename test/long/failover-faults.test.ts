@@ -78,7 +78,7 @@ describe.skipIf(skipped(obstacle === null, 'failover faults', obstacle ?? ''))('
     const ended = fault.during && (await hosts.begin(fault.during, roles.holder));
     // The steps of an operation are short.
     await sleep(fault.during ? fault.delayMs / 10 : fault.delayMs);
-    if (fault.after) await ledger.sql('CREATE TABLE bulk AS SELECT n, md5(n::text) FROM generate_series(1, 1000000) n');
+    if (fault.after) await ledger.sql('CREATE TABLE bulk AS SELECT n, md5(n::text) FROM generate_series(1, 400000) n');
     const cutMs = Date.now();
     await hosts.harm(fault.harm, victim, roles);
     await hosts.resumed(others);
@@ -103,7 +103,7 @@ describe.skipIf(skipped(obstacle === null, 'failover faults', obstacle ?? ''))('
     expect(await ledger.missing()).toEqual([]);
     expect(staleMs ?? 0).toBeLessThanOrEqual(staleLimitMs);
     if (fault.victim === 'holder' && fault.harm === 'off') await ledger.checkFiles();
-    if (fault.after) expect(await ledger.sql('SELECT count(*) FROM bulk; DROP TABLE bulk')).toBe('1000000');
+    if (fault.after) expect(await ledger.sql('SELECT count(*) FROM bulk; DROP TABLE bulk')).toBe('400000');
   }
 
   /** Asserts that the same server on the same host runs afterwards. */

@@ -92,10 +92,16 @@ export class FaultyLedger {
   /** The clients need an instance on each host, and the scheduler moves one to a returned host only after a minute. */
   async #spreadApp(): Promise<void> {
     const { cluster } = this;
-    const { processes } = await (await cluster.leader()).get<AppView>('/v1/apps/ledger');
-    const used = new Set(processes.find(({ name }) => name === 'web')?.instances.map(({ host }) => host));
-    if (cluster.hosts.every(({ name }) => used.has(name))) return;
-    for (const count of [1, cluster.hosts.length]) await cluster.scale('ledger', 'web', count);
+    const isSpread = async () => {
+      const { processes } = await (await cluster.leader()).get<AppView>('/v1/apps/ledger');
+      const instances = processes.find(({ name }) => name === 'web')?.instances ?? [];
+      const used = instances.filter(({ state }) => state === 'starting' || state === 'ready').map(({ host }) => host);
+      if (cluster.hosts.every(({ name }) => used.includes(name))) return true;
+      for (const count of [1, cluster.hosts.length]) await cluster.scale('ledger', 'web', count);
+      return false;
+    };
+    // A host that has just returned gets no instance before its first report.
+    await cluster.until('an instance on each host', isSpread, { ...patience, intervalMs: 2_000 });
   }
 
   /** Elects new leaders until the host with this role is one. */
