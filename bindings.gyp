@@ -46,6 +46,10 @@
       ]
     },
     {
+      "target_name": "wal",
+      "sources": ["<!@(node scripts/batches.mjs wal native/wal)"]
+    },
+    {
       "target_name": "read-only",
       "type": "executable",
       "sources": [

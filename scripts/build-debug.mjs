@@ -58,7 +58,7 @@ for (const command of ['configure', 'build']) {
 }
 const prebuilds = join(root, 'prebuilds', `linux-${process.arch}`);
 mkdirSync(prebuilds, { recursive: true });
-for (const name of ['container', 'hash', 'scanner', 'sync']) {
+for (const name of ['container', 'hash', 'scanner', 'sync', 'wal']) {
   copyFileSync(join(root, folder, 'addons', `${name}.node`), join(prebuilds, `${name}.node.new`));
   renameSync(join(prebuilds, `${name}.node.new`), join(prebuilds, `${name}.node`));
 }

@@ -25,6 +25,7 @@ const clusterParts = {
   container: { file: 'container.node', name: 'container.node' },
   scanner: { file: 'scanner.node', name: 'scanner.node' },
   sync: { file: 'sync.node', name: 'sync.node' },
+  wal: { file: 'wal.node', name: 'wal.node' },
   'read-only': { file: 'read-only', name: 'read-only' },
   knot: { file: 'knot', name: 'knot' },
   'early-signals': { file: 'early-signals.node', name: 'early-signals.so' },

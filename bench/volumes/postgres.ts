@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  copied,
   deploy,
   password,
   postgres,
@@ -60,18 +59,25 @@ export async function lagsUnderLoad(receiver: AppHost, load: Promise<unknown>): 
   return lags;
 }
 
+/** Returns the host of the copy. The other volumes of the app have none. */
+async function copied(cluster: DeployCluster, sinceMs: number): Promise<string> {
+  const look = async () =>
+    (await volumeOf(cluster, postgres)).copies.find(({ state, upTo }) => state === 'current' && (upTo ?? 0) >= sinceMs);
+  return (await cluster.until('a current copy', look)).host;
+}
+
 async function* steadyLoad(cluster: DeployCluster, seconds: number): AsyncIterable<BenchRow> {
   const holder = cluster.host((await volumeOf(cluster, postgres)).host);
   const warmMs = Date.now();
   await pgbench(cluster, 'data', '-n -t 1');
-  const receiver = cluster.host(await copied(cluster, postgres, warmMs));
+  const receiver = cluster.host(await copied(cluster, warmMs));
   const startBytes = cluster.network.sentBytes(holder.number);
   const load = pgbench(cluster, 'data', `-n -c 4 -R 200 -T ${seconds}`);
   const lags = await lagsUnderLoad(receiver, load);
   const rate = rateIn(await load);
   const endMs = Date.now();
   await pgbench(cluster, 'data', '-n -t 1');
-  await copied(cluster, postgres, endMs);
+  await copied(cluster, endMs);
   const traffic = (cluster.network.sentBytes(holder.number) - startBytes) / 1000 / seconds;
   yield benchRow({ bench, figure: 'steady load, reached rate', value: rate, unit: 'transactions/s' });
   yield benchRow({ bench, figure: 'steady load, median lag of the copy', value: median(lags), unit: 's' });

@@ -6,7 +6,7 @@ import { type BenchRow, failedRow } from '../row.ts';
 import { deviceRates } from './devices.ts';
 import { firstCopy } from './first-copy.ts';
 import { writeLag } from './lag.ts';
-import { loggedRates } from './logged.ts';
+import { loggedRates, synchronousRates } from './logged.ts';
 import { type Content, idle, moves } from './moves.ts';
 import { postgresLoad } from './postgres.ts';
 import { distantDumps, distantFiles } from './streams.ts';
@@ -45,6 +45,7 @@ function clusterParts(seconds: number): Readonly<Record<string, Part>> {
   return {
     postgres: { bytes: 2 ** 30, run: (cluster) => postgresLoad(cluster, seconds) },
     log: { bytes: 2 ** 31, hosts: 3, run: (cluster) => loggedRates(cluster, seconds) },
+    synchronous: { bytes: 2 ** 30, hosts: 3, run: (cluster) => synchronousRates(cluster, Math.ceil(seconds / 2)) },
     lag: { bytes: 0, run: (cluster) => writeLag(cluster, seconds) },
     idle: { bytes: 0, run: (cluster) => idle(cluster, seconds / 2) },
     copy: copyPart(megabytes),

@@ -179,7 +179,7 @@ export const subjects = [
     ['provider.', 'storage/writers'],
   ],
   [
-    ['src/features/databases/'],
+    ['src/features/databases/', 'native/wal/'],
     ['deploy/database', 'databases/', 'logs/', 'storage/backups', 'storage/logs', 'storage/durability', 'backup-log'],
   ],
   [

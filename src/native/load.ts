@@ -36,7 +36,7 @@ export function wrongArchitectureText(): string | null {
   return `this package has native programs only for ${other}, but this machine is ${process.arch}. Install a package for ${process.arch}; "npm run package" in a checkout on this machine builds one`;
 }
 
-export type Addon = 'container' | 'hash' | 'scanner' | 'sync';
+export type Addon = 'container' | 'hash' | 'scanner' | 'sync' | 'wal';
 
 /** In a worker thread: descriptors of the addons that the process has loaded (thread-program.ts). */
 export const keptAddons: unique symbol = Symbol.for('stellwerk.addons');

@@ -40,7 +40,7 @@ let kept: Partial<Record<Addon, string>> | null = null;
 /** dlopen(3) identifies a library by its inode, so an open file stays the same library even if its path is replaced. */
 function keep(): Partial<Record<Addon, string>> {
   kept ??= Object.fromEntries(
-    (['container', 'scanner'] as const).map((name) => [
+    (['container', 'scanner', 'wal'] as const).map((name) => [
       name,
       `/proc/self/fd/${openSync(nativeFile(`${name}.node`), 'r')}`,
     ]),

@@ -33,8 +33,8 @@ describe.each(installed(postgres))('$title with a receiver of its log', { timeou
     const login = { host: '127.0.0.1', port: server.port, user: 'stellwerk_agent', password: 'secret' };
     stream.steer({ logins: [login], base: { system, timeline: 1, segmentBytes: 2 ** 24, end } });
     const ended = stream.run();
-    onTestFinished(() => {
-      stream.stop();
+    onTestFinished(async () => {
+      await stream.stop();
       return ended;
     });
     await engage(server);

@@ -55,8 +55,8 @@ async function started(...args: readonly string[]) {
     const stream = new LogStream(folder, own, (each) => news.push(each));
     stream.steer({ logins, base });
     const ended = stream.run();
-    const stop = (): Promise<void> => {
-      stream.stop();
+    const stop = async (): Promise<void> => {
+      await stream.stop();
       return ended;
     };
     onTestFinished(stop);

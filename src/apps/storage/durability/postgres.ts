@@ -4,13 +4,12 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { Worker } from 'node:worker_threads';
 import { errorText } from '../../../base/error-text.ts';
 import { replaceFile } from '../../../base/replace-file.ts';
 import { LogFolder } from '../../../features/databases/synchronous/log-folder.ts';
-import type { Steering, StreamNews } from '../../../features/databases/synchronous/log-stream.ts';
+import type { Steering } from '../../../features/databases/synchronous/log-stream.ts';
+import { type LogPlace, LogThread } from '../../../features/databases/synchronous/log-thread.ts';
 import type { Login } from '../../../features/databases/synchronous/session.ts';
-import type { ReceiverData } from '../../../features/databases/synchronous/worker.ts';
 import { NewerFormat } from '../../../formats/table.ts';
 import { threadProgram } from '../../../native/thread-program.ts';
 import type { ReceptionFailure } from '../../model/durability.ts';
@@ -44,7 +43,7 @@ export function postgresPorts(context: Context): DurabilityPorts {
 
 function logStore(context: Context): LogStore {
   const root = join(context.storageDir, 'received-logs');
-  const program = threadProgram(new URL('./log-worker.cjs', import.meta.url));
+  const thread = new LogThread(threadProgram(new URL('./log-worker.cjs', import.meta.url)));
   const folderOf = (key: LogKey): LogFolder => new LogFolder(join(root, keyText(key)));
   return {
     list: () =>
@@ -68,7 +67,7 @@ function logStore(context: Context): LogStore {
           };
         }
       }),
-    receive: (key, onChange) => reception(context, program, { folder: folderOf(key).path, epoch: key.epoch }, onChange),
+    receive: (key, onChange) => reception(context, thread, { folder: folderOf(key).path, epoch: key.epoch }, onChange),
     seal: (key) => folderOf(key).seal(),
     async read(received, from) {
       const folder = folderOf(received);
@@ -81,9 +80,8 @@ function logStore(context: Context): LogStore {
   };
 }
 
-function reception(context: Context, program: string, workerData: ReceiverData, onChange: () => void): Reception {
+function reception(context: Context, thread: LogThread, place: LogPlace, onChange: () => void): Reception {
   let isUnheard = false;
-  let worker: Worker | null = null;
   let failure: ReceptionFailure | undefined;
   let trouble: { readonly reason: string; readonly sinceMs: number } | undefined;
   let last = '';
@@ -91,23 +89,20 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     trouble = { reason, sinceMs: trouble?.sinceMs ?? performance.now() };
   };
 
-  function start(): Worker {
-    const started = new Worker(program, { eval: true, workerData, resourceLimits: { maxYoungGenerationSizeMb: 4 } });
-    started.on('message', (news: StreamNews) => {
+  const stream = thread.stream(place, {
+    onNews(news) {
       if (news.kind === 'disconnected') return note(news.reason);
       if (news.kind === 'failed') failure = news.why;
       if (news.kind === 'unheard' || news.kind === 'connected') isUnheard = news.kind === 'unheard';
       if (!isUnheard) trouble = undefined;
       onChange();
-    });
-    started.on('error', (error) => {
+    },
+    onCrash(error) {
       context.warn(`the receiver of a log has failed: ${errorText(error)}`);
       note(errorText(error));
-      [worker, last] = [null, ''];
-    });
-    started.unref();
-    return started;
-  }
+      last = '';
+    },
+  });
 
   function loginsFor(volume: DurableVolume): readonly Login[] {
     const [instance, state] = [serverOf(volume), context.state()];
@@ -125,8 +120,7 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     steer(volume, base) {
       const steering: Steering = { logins: loginsFor(volume), base };
       if (JSON.stringify(steering) === last) return;
-      worker ??= start();
-      worker.postMessage(steering);
+      stream.steer(steering);
       last = JSON.stringify(steering);
     },
     get failure() {
@@ -138,8 +132,6 @@ function reception(context: Context, program: string, workerData: ReceiverData, 
     get problem() {
       return trouble && performance.now() - trouble.sinceMs >= quietMs ? trouble.reason : undefined;
     },
-    async stop() {
-      await worker?.terminate();
-    },
+    stop: stream.stop,
   };
 }

@@ -72,7 +72,7 @@ function glibc(): Finding {
 
 function addons(): Finding {
   const feature = 'nativeAddons';
-  for (const name of ['container', 'scanner', 'hash', 'sync'] as const) {
+  for (const name of ['container', 'scanner', 'hash', 'sync', 'wal'] as const) {
     try {
       loadAddon(name);
     } catch (error) {
@@ -83,7 +83,7 @@ function addons(): Finding {
       return { feature, available: false, detail, fix, required: true };
     }
   }
-  return { feature, available: true, detail: 'container, scanner, hash, sync', required: true };
+  return { feature, available: true, detail: 'container, scanner, hash, sync, wal', required: true };
 }
 
 /** Never reported as missing, because node:http always works. It answers half as many requests. */

@@ -1,11 +1,12 @@
 // Streams the log of a PostgreSQL into a folder, and tells the server what is durable there.
-import { rmSync } from 'node:fs';
+import { closeSync, openSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Connection, Submittable } from 'pg';
+import type { Client } from 'pg';
 import { errorText } from '../../../base/error-text.ts';
+import { type Pump, type PumpEnd, type PumpEvent, startPump } from '../../../native/wal.ts';
 import { isSameLog, isSegmentSize, type LogIdentity, parsePosition, positionText } from '../model/wal/segments.ts';
 import type { FolderState, LogFolder } from './log-folder.ts';
-import { LogFailure, LogWriter } from './log-writer.ts';
+import { LogFailure, LogSegments } from './log-segments.ts';
 import { receiverName } from './names.ts';
 import { closeSession, type Login, openSession, stateOf } from './session.ts';
 
@@ -28,32 +29,42 @@ export type StreamNews =
 const retryMs = 500;
 /** The server asks for a sign of life after half of this time. */
 const senderTimeoutMs = 10_000;
+const silenceMs = 1.5 * senderTimeoutMs;
 /** An idle server sends nothing, so it is asked after this time. */
 const askMs = 2_000;
 /** Gossip needs about as long to lose a host. */
 const unheardMs = 6_000;
+const fullDisk = ['ENOSPC', 'EDQUOT'];
 const wrongPassword = '28P01';
 const segmentRemoved = '58P01';
 /** No rule admits the login, or its database is gone. A wrong password is not among them, because the holder sets it. */
 const refusals = ['28000', '3D000'];
-const messages = { data: 0x77, status: 0x72 } as const;
-const dataHeaderBytes = 25;
-const epochMs = Date.UTC(2000, 0, 1);
 
-type CopyConnection = Connection & { sendCopyFromChunk(chunk: Buffer): void };
-
-/** With `flushed` 0, the server does not count the receiver, but can still shut down. */
-function statusMessage(written: number, flushed: number): Buffer {
-  const message = Buffer.alloc(34);
-  message.writeUInt8(messages.status);
-  for (const [index, value] of [written, flushed, flushed, (Date.now() - epochMs) * 1000].entries())
-    message.writeBigUInt64BE(BigInt(value), 1 + 8 * index);
-  return message;
+function errorOf(end: PumpEnd): Error {
+  switch (end.kind) {
+    case 'ended':
+      return new Error('the server has ended the stream');
+    case 'gap':
+      return new LogFailure('gap');
+    case 'lost':
+      return new Error(`the connection has failed: ${end.code}`);
+    case 'unwritten':
+      // The kernel may have dropped the pages, so a second attempt could succeed without them.
+      return new LogFailure(fullDisk.includes(end.code) ? 'full' : 'damaged');
+    case 'refused': {
+      const fields = new Map(end.fields.split('\0').map((field) => [field[0], field.slice(1)]));
+      return Object.assign(new Error(fields.get('M')), { code: fields.get('C') });
+    }
+    default:
+      return end satisfies never;
+  }
 }
 
-/** Its flag asks the server for an answer. */
-function question(written: number, flushed: number): Buffer {
-  return statusMessage(written, flushed).fill(1, 33);
+/** Node.js has no public way to the descriptor of a socket. */
+function descriptorOf({ connection }: Client): number {
+  const { _handle } = connection.stream as unknown as { readonly _handle: { readonly fd: number } | null };
+  if (_handle === null) throw new Error('the server has closed the connection');
+  return _handle.fd;
 }
 
 export class LogStream {
@@ -61,17 +72,18 @@ export class LogStream {
   readonly #epoch: number;
   readonly #tell: (news: StreamNews) => void;
   #steering: Steering = { logins: [], base: null };
-  #client: Client | undefined;
+  /** The part of a session that uses the folder. */
+  #receiving: Promise<void> | undefined;
+  /** Set after the first message of a stream. */
+  #heardPump: Pump | undefined;
   #onSteer: (() => void) | undefined;
+  #onStop: (() => void) | undefined;
   /** The server may still have the log since the copy. Then no further transfer is needed. */
   #triesBase = true;
   #isStopped = false;
   #refusals = 0;
   #isHeard = false;
-  readonly #unheard = setTimeout(() => {
-    this.#isHeard = false;
-    this.#tell({ kind: 'unheard' });
-  }, unheardMs);
+  #unheard = setTimeout(() => this.#checkSilence(), unheardMs);
 
   constructor(folder: LogFolder, epoch: number, tell: (news: StreamNews) => void) {
     [this.#folder, this.#epoch, this.#tell] = [folder, epoch, tell];
@@ -82,10 +94,12 @@ export class LogStream {
     this.#onSteer?.();
   }
 
-  stop(): void {
+  /** It acknowledges nothing after the call, and changes no file after the result. A pending login does not delay it. */
+  async stop(): Promise<void> {
     this.#isStopped = true;
+    this.#onStop?.();
     clearTimeout(this.#unheard);
-    if (this.#client !== undefined) closeSession(this.#client);
+    await this.#receiving?.catch(() => {});
   }
 
   /** Ends after `stop`, or after a failure. */
@@ -96,6 +110,7 @@ export class LogStream {
         const login = logins[this.#refusals % logins.length];
         if (login !== undefined) await this.#session(login);
       } catch (error) {
+        if (this.#isStopped) return;
         if (stateOf(error) === wrongPassword) this.#refusals++;
         const why = this.#failureOf(error);
         if (why !== undefined) return this.#tell({ kind: 'failed', why });
@@ -105,9 +120,30 @@ export class LogStream {
     }
   }
 
+  #hear(pump: Pump): void {
+    if (!this.#heardPump || !this.#isHeard) this.#tell({ kind: 'connected' });
+    [this.#heardPump, this.#isHeard] = [pump, true];
+    this.#checkSilenceAfter(unheardMs);
+  }
+
+  /** The pump reports only the end of a pause, so that a busy stream causes no work here. */
+  #checkSilence(): void {
+    const silentMs = this.#heardPump?.silentMs() ?? unheardMs;
+    if (silentMs < unheardMs) this.#checkSilenceAfter(unheardMs - silentMs);
+    else {
+      this.#isHeard = false;
+      this.#tell({ kind: 'unheard' });
+    }
+  }
+
+  #checkSilenceAfter(delayMs: number): void {
+    clearTimeout(this.#unheard);
+    this.#unheard = setTimeout(() => this.#checkSilence(), delayMs);
+  }
+
   #failureOf(error: unknown): LogFailure['why'] | undefined {
     if (error instanceof LogFailure) return error.why;
-    if (stateOf(error) === 'ENOSPC' || stateOf(error) === 'EDQUOT') return 'full';
+    if (fullDisk.includes(stateOf(error) ?? '')) return 'full';
     if (refusals.includes(stateOf(error) ?? '')) return 'refused';
     if (stateOf(error) !== segmentRemoved) return undefined;
     if (!this.#triesBase || this.#folder.state()?.acknowledged !== 0) return 'gap';
@@ -119,18 +155,24 @@ export class LogStream {
   async #session(login: Login): Promise<void> {
     const settings = [`wal_sender_timeout=${senderTimeoutMs}`];
     const client = await openSession(login, { name: receiverName(this.#epoch), replicates: true, settings });
-    const silence = setTimeout(() => closeSession(client), 1.5 * senderTimeoutMs);
-    this.#client = client;
-    let writer: LogWriter | undefined;
+    const silence = setTimeout(() => closeSession(client), silenceMs);
     try {
       if (this.#isStopped) return;
-      writer = await LogWriter.open(this.#folder, await this.#begin(client));
-      await this.#stream(client, writer, silence.refresh());
+      this.#onStop = () => closeSession(client);
+      this.#receiving = this.#receive(client);
+      await this.#receiving;
     } finally {
-      this.#onSteer = undefined;
       clearTimeout(silence);
       closeSession(client);
-      await writer?.close();
+    }
+  }
+
+  async #receive(client: Client): Promise<void> {
+    const segments = await LogSegments.open(this.#folder, await this.#begin(client));
+    try {
+      if (!this.#isStopped) await this.#stream(client, segments);
+    } finally {
+      await segments.close();
     }
   }
 
@@ -149,67 +191,57 @@ export class LogStream {
     return state;
   }
 
+  /** The pump takes the connection over. */
+  #startPump(client: Client, { log, end }: LogSegments, listener: (event: PumpEvent) => void): Pump {
+    const acknowledgedFile = openSync(this.#folder.acknowledgedFile, 'r+');
+    try {
+      const command = `START_REPLICATION PHYSICAL ${positionText(end)} TIMELINE ${log.timeline}`;
+      const stream = { socket: descriptorOf(client), command, segmentBytes: log.segmentBytes, position: end };
+      return startPump({ ...stream, acknowledgedFile, askMs, pauseMs: unheardMs / 2, silenceMs }, listener);
+    } finally {
+      closeSync(acknowledgedFile);
+      client.connection.stream.destroy();
+    }
+  }
+
   /** It only rejects. */
-  #stream(client: Client, writer: LogWriter, silence: NodeJS.Timeout): Promise<void> {
-    const connection = client.connection as CopyConnection;
-    let [isDue, hasEnded, hasData, wasAcknowledging] = [false, false, false, false];
-    let flushed = 0;
-    const asking = setTimeout(() => connection.sendCopyFromChunk(question(writer.written, flushed)), askMs);
-    return new Promise((_, reject) => {
-      const end = (error: unknown): void => {
-        hasEnded = true;
-        clearTimeout(asking);
-        reject(error);
-      };
-      const guarded = (work: () => void): void => {
-        try {
-          if (!hasEnded && !this.#isStopped) work();
-        } catch (error) {
-          end(error);
-        }
-      };
-      const answer = (): void => {
-        const [position, { base }] = [writer.flush(), this.#steering];
-        const isAcknowledging = base !== null && isSameLog(base, writer.log) && base.end >= writer.start;
-        if (isAcknowledging) writer.noteAcknowledged(position);
-        flushed = isAcknowledging ? position : 0;
-        connection.sendCopyFromChunk(statusMessage(position, flushed));
-        if (isAcknowledging && !wasAcknowledging) this.#tell({ kind: 'acknowledging' });
-        // The server would keep counting on the last position.
-        if (wasAcknowledging && !isAcknowledging) throw new Error('this host has no copy that the log continues');
-        [isDue, wasAcknowledging] = [false, isAcknowledging];
-      };
-      // One sync serves all messages that have arrived meanwhile.
-      const answerSoon = (): void => {
-        if (!isDue) setImmediate(() => guarded(answer));
-        isDue = true;
-      };
-      const take = (message: Buffer): void => {
-        for (const timer of [silence, asking, this.#unheard]) timer.refresh();
-        if (!hasData || !this.#isHeard) this.#tell({ kind: 'connected' });
-        [hasData, this.#isHeard] = [true, true];
-        if (message[0] === messages.data)
-          writer.write(Number(message.readBigUInt64BE(1)), message.subarray(dataHeaderBytes));
-        answerSoon();
-      };
-      this.#onSteer = () =>
-        guarded(() => {
-          const { base } = this.#steering;
-          if (base !== null && isSameLog(base, writer.log)) writer.trim(base.end);
-          if (hasData) answerSoon();
-        });
-      connection.once('replicationStart', () => connection.sendCopyFromChunk(question(writer.written, 0)));
-      const command = `START_REPLICATION PHYSICAL ${positionText(writer.written)} TIMELINE ${writer.log.timeline}`;
-      const stopped = (): void => end(new Error('the server has ended the stream'));
-      client.query({
-        submit: () => connection.query(command),
-        handleCopyData: ({ chunk }: { readonly chunk: Buffer }) => guarded(() => take(chunk)),
-        handleError: end,
-        handleCommandComplete: stopped,
-        handleReadyForQuery: stopped,
-        handleRowDescription: stopped,
-        handleDataRow: stopped,
-      } as Submittable);
-    });
+  #stream(client: Client, segments: LogSegments): Promise<never> {
+    const { promise, reject } = Promise.withResolvers<never>();
+    let [hasEnded, isAcknowledging] = [false, false];
+    const pump = this.#startPump(client, segments, (event) => guarded(() => take(event)));
+    const end = (error: unknown): void => {
+      if (this.#heardPump && this.#isHeard) this.#checkSilenceAfter(Math.max(0, unheardMs - pump.silentMs()));
+      pump.stop();
+      hasEnded = true;
+      this.#heardPump = this.#onSteer = this.#onStop = undefined;
+      reject(error);
+    };
+    const guarded = (work: () => void): void => {
+      try {
+        if (!hasEnded) work();
+      } catch (error) {
+        end(error);
+      }
+    };
+    const take = (event: PumpEvent): void => {
+      if (event.kind === 'segment') pump.giveSegment(segments.fileAt(pump.durable()));
+      else if (event.kind === 'acknowledging') this.#tell({ kind: 'acknowledging' });
+      else if (event.kind === 'heard') this.#hear(pump);
+      else throw errorOf(event);
+    };
+    const follow = (): void => {
+      const { base } = this.#steering;
+      if (base !== null && isSameLog(base, segments.log) && base.end >= segments.start) {
+        segments.trim(base.end, pump.durable());
+        if (!isAcknowledging) pump.acknowledge();
+        isAcknowledging = true;
+      }
+      // The server would keep counting on the last position.
+      else if (isAcknowledging) throw new Error('this host has no copy that the log continues');
+    };
+    this.#onSteer = () => guarded(follow);
+    this.#onStop = () => end(new Error('the receiver has stopped'));
+    guarded(follow);
+    return promise;
   }
 }

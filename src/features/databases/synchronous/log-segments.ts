@@ -1,4 +1,4 @@
-// Writes a received log. Its calls block, because each commit waits for them and the thread has no other work.
+// Provides and recycles the segment files of a received log. native/wal writes into them.
 import {
   closeSync,
   fdatasyncSync,
@@ -8,14 +8,13 @@ import {
   renameSync,
   rmSync,
   writeSync,
-  writevSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskOf, receivedLogBytes } from '../../../base/disk-budget.ts';
 import { syncFolder } from '../../../base/replace-file.ts';
 import { firstRecordIn } from '../model/wal/reader.ts';
-import { type LogIdentity, pageBytes, segmentAt } from '../model/wal/segments.ts';
+import { type LogIdentity, segmentAt } from '../model/wal/segments.ts';
 import type { FolderState, LogFolder } from './log-folder.ts';
 
 /** The reception cannot continue with these files. */
@@ -33,28 +32,23 @@ const sparePrefix = 'spare-';
 const maxSpares = 8;
 const zeros = Buffer.alloc(2 ** 20);
 
-export class LogWriter {
+export class LogSegments {
   readonly log: LogIdentity;
   start: number;
-  /** The position of the next byte. */
-  written: number;
+  /** Where the log ended when it was opened. */
+  readonly end: number;
   readonly #folder: LogFolder;
-  readonly #acknowledged: number;
-  readonly #mark = Buffer.alloc(8);
   readonly #spares: string[];
-  #segment: { readonly number: number; readonly fd: number } | null = null;
   #preparing: Promise<void> | null = null;
-  #isDirty = false;
 
   private constructor(folder: LogFolder, { log, start }: FolderState, position: number) {
-    [this.#folder, this.log, this.start, this.written] = [folder, log, start, position];
-    this.#acknowledged = openSync(folder.acknowledgedFile, 'r+');
+    [this.#folder, this.log, this.start, this.end] = [folder, log, start, position];
     const spares = readdirSync(folder.path).filter((name) => name.startsWith(sparePrefix));
     this.#spares = spares.map((name) => join(folder.path, name));
   }
 
   /** It continues after the last complete record, because a server that has crashed may write another one there. */
-  static async open(folder: LogFolder, state: FolderState): Promise<LogWriter> {
+  static async open(folder: LogFolder, state: FolderState): Promise<LogSegments> {
     const { log, start, acknowledged } = state;
     let from: number | null = null;
     const last = segmentAt(Math.max(start, acknowledged), log);
@@ -75,43 +69,12 @@ export class LogWriter {
       closeSync(fd);
     }
     syncFolder(folder.path);
-    return new LogWriter(folder, state, found.end);
+    return new LogSegments(folder, state, found.end);
   }
 
-  write(position: number, bytes: Buffer): void {
-    if (position !== this.written) throw new LogFailure('gap');
-    for (let rest = bytes; rest.length > 0;) {
-      const offset = this.written % this.log.segmentBytes;
-      const part = rest.subarray(0, this.log.segmentBytes - offset);
-      // The rest of the page must not pass for records of the file's former use.
-      const padding = zeros.subarray(0, (pageBytes - ((offset + part.length) % pageBytes)) % pageBytes);
-      const fd = this.#fileFor(segmentAt(this.written, this.log));
-      this.#isDirty = true;
-      if (writevSync(fd, [part, padding], offset) < part.length + padding.length) throw new LogFailure('full');
-      [this.written, rest] = [this.written + part.length, rest.subarray(part.length)];
-    }
-  }
-
-  /** Returns the position up to which the log is durable. */
-  flush(): number {
-    try {
-      if (this.#isDirty && this.#segment !== null) fdatasyncSync(this.#segment.fd);
-    } catch (error) {
-      // The kernel has dropped the pages, so a second attempt would succeed without them.
-      throw new LogFailure((error as NodeJS.ErrnoException).code === 'ENOSPC' ? 'full' : 'damaged');
-    }
-    this.#isDirty = false;
-    return this.written;
-  }
-
-  noteAcknowledged(position: number): void {
-    this.#mark.writeBigUInt64BE(BigInt(position));
-    writeSync(this.#acknowledged, this.#mark, 0, 8, 0);
-  }
-
-  /** Gives up the segments before this position. */
-  trim(position: number): void {
-    const first = segmentAt(Math.min(position, this.written - 1), this.log);
+  /** Gives up the segments before this position, but keeps the last one that has bytes. */
+  trim(position: number, written: number): void {
+    const first = segmentAt(Math.min(position, written - 1), this.log);
     if (first * this.log.segmentBytes <= this.start) return;
     for (const number of this.#folder.segments(this.log).filter((each) => each < first)) {
       const [file, spare] = [this.#folder.segmentFile(number, this.log), this.#sparePath(number)];
@@ -125,8 +88,6 @@ export class LogWriter {
   }
 
   async close(): Promise<void> {
-    if (this.#segment !== null) closeSync(this.#segment.fd);
-    closeSync(this.#acknowledged);
     await this.#preparing;
   }
 
@@ -134,34 +95,41 @@ export class LogWriter {
     return join(this.#folder.path, `${sparePrefix}${tag}`);
   }
 
-  #hasRoom(): boolean {
-    const usedBytes = this.written - this.start;
+  #hasRoom(written: number): boolean {
+    const usedBytes = written - this.start;
     return usedBytes + 2 * this.log.segmentBytes <= receivedLogBytes(usedBytes, diskOf(this.#folder.path));
   }
 
-  #fileFor(number: number): number {
-    if (this.#segment?.number === number) return this.#segment.fd;
-    this.flush();
-    if (this.#segment !== null) closeSync(this.#segment.fd);
-    this.#segment = null;
+  /** Opens the segment for the next byte. The caller closes it. */
+  fileAt(written: number): number {
+    const number = segmentAt(written, this.log);
     const file = this.#folder.segmentFile(number, this.log);
     if (!this.#folder.segments(this.log).includes(number)) {
       const spare = this.#spares.pop();
-      if (spare === undefined && !this.#hasRoom()) throw new LogFailure('full');
+      if (spare === undefined && !this.#hasRoom(written)) throw new LogFailure('full');
       if (spare === undefined) closeSync(openSync(file, 'wx', 0o600));
       else renameSync(spare, file);
     }
-    const fd = openSync(file, 'r+');
-    this.#segment = { number, fd };
-    // Without a spare file, this one gets its blocks now.
-    for (let at = fstatSync(fd).size; at < this.log.segmentBytes;)
-      at += writeSync(fd, zeros, 0, zeros.length - (at % zeros.length), at);
+    this.#fill(file);
     syncFolder(this.#folder.path);
-    if (this.#spares.length === 0 && this.#hasRoom()) this.#preparing ??= this.#prepare(number);
-    return fd;
+    if (this.#spares.length === 0 && this.#hasRoom(written)) this.#preparing ??= this.#prepare(number);
+    return openSync(file, 'r+');
   }
 
-  /** In the background. After a failure, `#fileFor` meets the same fault. */
+  /** Without a spare file, a segment gets its blocks now. */
+  #fill(file: string): void {
+    const fd = openSync(file, 'r+');
+    try {
+      const { size } = fstatSync(fd);
+      for (let at = size; at < this.log.segmentBytes;)
+        at += writeSync(fd, zeros, 0, zeros.length - (at % zeros.length), at);
+      if (size < this.log.segmentBytes) fdatasyncSync(fd);
+    } finally {
+      closeSync(fd);
+    }
+  }
+
+  /** In the background. After a failure, `fileAt` meets the same fault. */
   async #prepare(number: number): Promise<void> {
     const unfinished = join(this.#folder.path, 'unfinished');
     try {
