@@ -1,18 +1,23 @@
 // Node-API bindings for the receiver of a PostgreSQL log. src/native/wal.ts documents the interface.
-#include "base/failure_object.hpp"
+#include "base/failure_text.hpp"
 #include "wal/pump.hpp"
 
 #include <fcntl.h>
 #include <memory>
 #include <napi.h>
 #include <sys/eventfd.h>
+#include <uv.h>
 
 namespace stellwerk {
 namespace {
 
+// A worker closes the descriptors that it has opened when it ends, so the pump cannot take one over.
 Fd duplicate(Napi::Value number) { return Fd(fcntl(number.ToNumber().Int32Value(), F_DUPFD_CLOEXEC, 0)); }
 
-Napi::Value descriptorFailure(Napi::Env env) { return failureObject(env, Failure::of("receive a log", "fcntl")); }
+Napi::Value descriptorFailure(Napi::Env env) {
+  Napi::Error::New(env, describe(Failure::of("receive a log", "fcntl"))).ThrowAsJavaScriptException();
+  return env.Undefined();
+}
 
 Napi::Object eventObject(Napi::Env env, const PumpEvent& event) {
   auto object = Napi::Object::New(env);
@@ -39,7 +44,11 @@ Napi::Object methodsOf(Napi::Env env, const std::shared_ptr<Running>& running) {
   add("durable", [](Running& self, Info info) { return Napi::Value::From(info.Env(), self.pump->durable()); });
   add("silentMs", [](Running& self, Info info) { return Napi::Value::From(info.Env(), self.pump->silentMs()); });
   add("giveSegment", [](Running& self, Info info) {
-    self.pump->giveSegment(Fd(info[0].ToNumber().Int32Value()));
+    Fd file = duplicate(info[0]);
+    if (!file) {
+      return descriptorFailure(info.Env());
+    }
+    self.pump->giveSegment(std::move(file));
     return info.Env().Undefined();
   });
   add("acknowledge", [](Running& self, Info info) {

@@ -1,5 +1,4 @@
 /** TypeScript interface of the `wal` addon (native/wal): a thread that receives the log of a PostgreSQL. */
-import type { NativeFailure } from './container.ts';
 import { loadAddon } from './load.ts';
 
 export interface PumpOptions {
@@ -42,7 +41,7 @@ export interface Pump {
   durable(): number;
   /** The time since the last message, or else since the start. */
   silentMs(): number;
-  /** The pump owns the descriptor from now on. The file has its full size. */
+  /** The pump duplicates the descriptor. The file has its full size. */
   giveSegment(fd: number): void;
   /** Until this call, it writes the log but acknowledges nothing. */
   acknowledge(): void;
@@ -51,11 +50,9 @@ export interface Pump {
 }
 
 interface WalAddon {
-  startPump(options: PumpOptions, listener: (event: PumpEvent) => void): Pump | NativeFailure;
+  startPump(options: PumpOptions, listener: (event: PumpEvent) => void): Pump;
 }
 
 export function startPump(options: PumpOptions, listener: (event: PumpEvent) => void): Pump {
-  const pump = (loadAddon('wal') as WalAddon).startPump(options, listener);
-  if ('errno' in pump) throw Object.assign(new Error(pump.message), { code: pump.code });
-  return pump;
+  return (loadAddon('wal') as WalAddon).startPump(options, listener);
 }

@@ -17,13 +17,16 @@ interface Story {
   readonly isWritten: (nowMs: number) => boolean;
   /** Whether the keeper gives a hint without a write. */
   readonly isHinted?: boolean;
+  /** The host that receives the logs. The copies are on web2. */
+  readonly receiver?: string;
+  readonly logBytesPerMs?: number;
   readonly transferMs?: number;
   readonly refusesUntilMs?: number;
 }
 
-function ordersOf(logs: readonly (string | undefined)[]): readonly Order[] {
+function ordersOf(logs: readonly (string | undefined)[], receiver?: string): readonly Order[] {
   const apps = logs.map((state, index) => {
-    const log = state && { state };
+    const log = state && { state, host: receiver };
     const data = { id: 'v', generation: 1, host: 'web1', host_id: 'web1', copies: { web2: 'current' }, log };
     return [`app${index}`, { name: `app${index}`, volumes: { data: 'web1' }, identities: { data } }];
   });
@@ -31,8 +34,9 @@ function ordersOf(logs: readonly (string | undefined)[]): readonly Order[] {
 }
 
 /** Runs a sender for ten minutes, with a regular pass 2 s after the last one. Returns the starts of the transfers. */
-function run({ logs = [undefined], isWritten, isHinted, transferMs = 300, refusesUntilMs = 0 }: Story) {
-  const orders = ordersOf(logs);
+function run({ logs = [undefined], isWritten, isHinted, transferMs = 300, refusesUntilMs = 0, ...story }: Story) {
+  const orders = ordersOf(logs, story.receiver);
+  const positionAt = (atMs: number): number => atMs * (story.logBytesPerMs ?? 0);
   const volumes = orders.flatMap((order) => order.volumes.map(({ volume }) => volume));
   const [changed, running, wakes] = [new Set(volumes), new Set<Attempt>(), new Map<string, number>()];
   const starts: number[] = [];
@@ -62,7 +66,10 @@ function run({ logs = [undefined], isWritten, isHinted, transferMs = 300, refuse
     if (isWritten(nowMs) || isHinted) handle({ kind: 'written', volumes });
     for (const [key, atMs] of wakes) if (atMs <= nowMs && wakes.delete(key)) passAtMs = nowMs;
     if (nowMs < passAtMs) continue;
-    const kept = volumes.map((each) => [each, { live: { obstacle: null, last: 'last', changed: changed.has(each) } }]);
+    const log = { segmentEnd: (Math.floor(positionAt(nowMs) / 2 ** 24) + 1) * 2 ** 24 };
+    const snapshots = [{ id: 'last', log: { end: positionAt(starts.at(-1) ?? 0) } }];
+    const liveOf = (volume: string) => ({ obstacle: null, last: 'last', changed: changed.has(volume), log });
+    const kept = volumes.map((each) => [each, { live: liveOf(each), snapshots }]);
     handle({ kind: 'orders', orders, list: { volumes: Object.fromEntries(kept) } as KeeperList, uses: new Map() });
     [passAtMs, passes] = [nowMs + 2_000, passes + 1];
   }
@@ -97,6 +104,13 @@ it('the interval grows no further than the regular one, and a write soon after t
 it('a volume keeps the regular interval only while a synchronous receiver has its commits', () => {
   const shortest = (state: string) => Math.min(...run({ logs: [state], isWritten: () => true }).gaps);
   expect([shortest('synchronous'), shortest('unprotected')]).toEqual([6_300, 300]);
+});
+
+it('the copy of a receiver waits for half a minute, or until the log that a failover would add is large', () => {
+  const longest = (receiver: string, logBytesPerMs: number) =>
+    Math.max(...run({ logs: ['synchronous'], receiver, logBytesPerMs, isWritten: () => true }).gaps);
+  expect([longest('web2', 10), longest('web2', 50_000), longest('web3', 10)]).toEqual([28_300, 6_300, 6_300]);
+  expect(longest('web2', 4_000) * 4_000).toBeLessThan(48 * 2 ** 20 + 2_300 * 4_000);
 });
 
 it('an idle volume causes no transfer, and false hints add few passes', () => {

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import type { Client } from 'pg';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { afterPassword } from '../../../src/features/databases/engine.ts';
@@ -14,10 +15,13 @@ import { scriptCall } from '../../../src/features/databases/scripts.ts';
 import type { Waiting } from '../../../src/features/databases/synchronous/at-start.ts';
 import { type FolderState, LogFolder } from '../../../src/features/databases/synchronous/log-folder.ts';
 import { LogStream, type Steering, type StreamNews } from '../../../src/features/databases/synchronous/log-stream.ts';
+import { LogThread } from '../../../src/features/databases/synchronous/log-thread.ts';
 import { agentRole } from '../../../src/features/databases/synchronous/names.ts';
 import { PostgresPrimary } from '../../../src/features/databases/synchronous/primary.ts';
 import { roleStatement } from '../../../src/features/databases/synchronous/role.ts';
 import { closeSession, openSession } from '../../../src/features/databases/synchronous/session.ts';
+import { packageRoot } from '../../../src/native/load.ts';
+import { threadProgram } from '../../../src/native/thread-program.ts';
 import { until } from '../../support/until.ts';
 import { installed, LocalServer } from './local-server.ts';
 
@@ -132,6 +136,29 @@ describe.each(installed(postgres))('the log of $title on another host', { timeou
     );
     await server.run('sh', '-c', 'kill -INT "$(head -n 1 "$PGDATA/postmaster.pid")"');
     await expect.poll(() => readdirSync(server.data), patiently).not.toContain('postmaster.pid');
+  });
+
+  it('shares a worker with another log, and each stops alone', async () => {
+    const { server, logins, baseNow, engage, insert, blocked } = await started();
+    const thread = new LogThread(threadProgram(pathToFileURL(join(packageRoot(), 'dist', 'log-worker.cjs'))));
+    const [steering, crashes] = [{ logins, base: await baseNow() }, [] as unknown[]];
+    function receive(own: number) {
+      const listener = { onNews: () => {}, onCrash: (error: unknown) => void crashes.push(error) };
+      const stream = thread.stream({ folder: join(server.folder, 'received', `${own}`), epoch: own }, listener);
+      stream.steer(steering);
+      onTestFinished(stream.stop);
+      return stream;
+    }
+    const [awaited, other] = [receive(epoch), receive(1)];
+    await engage();
+    await until(async () => (await server.sql('SELECT count(flush_lsn) FROM pg_stat_replication')) === '2');
+    await other.stop();
+    await insert();
+    await awaited.stop();
+    const { done } = await blocked();
+    receive(epoch);
+    await done;
+    expect(crashes).toEqual([]);
   });
 
   it('reports damage to an acknowledged part, and a gap', async () => {

@@ -31,6 +31,8 @@ export interface LiveLog {
   readonly obstacle?: ReturnCause | 'pool' | 'failed';
   /** Absent: the log cannot be replayed, as with `wal_level=minimal`. */
   readonly identity?: LogIdentity;
+  /** The position at which the segment that the server writes will end. */
+  readonly segmentEnd?: number;
   readonly bytes: number;
   /** Changes with each write. */
   readonly writtenAtMs: number;

@@ -166,6 +166,7 @@ const liveLog = v.object({
   place: v.picklist(['outside', 'movable', 'inside']),
   obstacle: orAbsent(v.picklist(['disk', 'mirror', 'limit', 'returned', 'pool', 'failed'])),
   identity: orAbsent(logIdentitySchema),
+  segmentEnd: orAbsent(figure),
   bytes: figure,
   writtenAtMs: figure,
 });

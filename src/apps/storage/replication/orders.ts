@@ -10,6 +10,8 @@ export interface OrderedVolume extends VolumeIdentity {
   readonly isMissing: boolean;
   /** A write starts a transfer. Otherwise it waits for the regular interval. */
   readonly isPrompt?: boolean;
+  /** The target receives its log, and so has each commit before the copy does. */
+  readonly isStreamed?: boolean;
 }
 
 /** Volumes of one app that go to another host together. */

@@ -46,6 +46,7 @@ function hostOrders(state: AppsState | null, hostId: string): readonly Order[] {
         isMissing: copies[target] !== 'current',
         // A synchronous receiver has the commits already, and each snapshot lowers their rate.
         isPrompt: move === undefined && identity.log?.state !== 'synchronous',
+        isStreamed: move === undefined && identity.log?.state === 'synchronous' && identity.log.host === target,
       },
     });
     const others = Object.keys(copies).flatMap((target) =>

@@ -1,14 +1,5 @@
 // Provides and recycles the segment files of a received log. native/wal writes into them.
-import {
-  closeSync,
-  fdatasyncSync,
-  fstatSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, fdatasyncSync, fstatSync, openSync, readdirSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { diskOf, receivedLogBytes } from '../../../base/disk-budget.ts';
@@ -100,8 +91,8 @@ export class LogSegments {
     return usedBytes + 2 * this.log.segmentBytes <= receivedLogBytes(usedBytes, diskOf(this.#folder.path));
   }
 
-  /** Opens the segment for the next byte. The caller closes it. */
-  fileAt(written: number): number {
+  /** Opens the segment for the next byte during the call of `use`. */
+  withFileAt(written: number, use: (fd: number) => void): void {
     const number = segmentAt(written, this.log);
     const file = this.#folder.segmentFile(number, this.log);
     if (!this.#folder.segments(this.log).includes(number)) {
@@ -110,26 +101,22 @@ export class LogSegments {
       if (spare === undefined) closeSync(openSync(file, 'wx', 0o600));
       else renameSync(spare, file);
     }
-    this.#fill(file);
-    syncFolder(this.#folder.path);
-    if (this.#spares.length === 0 && this.#hasRoom(written)) this.#preparing ??= this.#prepare(number);
-    return openSync(file, 'r+');
-  }
-
-  /** Without a spare file, a segment gets its blocks now. */
-  #fill(file: string): void {
     const fd = openSync(file, 'r+');
     try {
+      // Without a spare file, this one gets its blocks now.
       const { size } = fstatSync(fd);
       for (let at = size; at < this.log.segmentBytes;)
         at += writeSync(fd, zeros, 0, zeros.length - (at % zeros.length), at);
       if (size < this.log.segmentBytes) fdatasyncSync(fd);
+      syncFolder(this.#folder.path);
+      use(fd);
     } finally {
       closeSync(fd);
     }
+    if (this.#spares.length === 0 && this.#hasRoom(written)) this.#preparing ??= this.#prepare(number);
   }
 
-  /** In the background. After a failure, `fileAt` meets the same fault. */
+  /** In the background. After a failure, `withFileAt` meets the same fault. */
   async #prepare(number: number): Promise<void> {
     const unfinished = join(this.#folder.path, 'unfinished');
     try {

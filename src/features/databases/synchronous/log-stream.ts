@@ -224,7 +224,7 @@ export class LogStream {
       }
     };
     const take = (event: PumpEvent): void => {
-      if (event.kind === 'segment') pump.giveSegment(segments.fileAt(pump.durable()));
+      if (event.kind === 'segment') segments.withFileAt(pump.durable(), pump.giveSegment);
       else if (event.kind === 'acknowledging') this.#tell({ kind: 'acknowledging' });
       else if (event.kind === 'heard') this.#hear(pump);
       else throw errorOf(event);

@@ -3,7 +3,7 @@ import type { Env } from '../../../../base/env.ts';
 import type { SentFacts } from '../../../model/host-facts.ts';
 import type { Order } from '../orders.ts';
 import { ownDamageOf } from './batch.ts';
-import { paidAfter, promptAtMs } from './pace.ts';
+import { canWait, paidAfter, promptAtMs } from './pace.ts';
 import type { Attempt, Lane, LastUses, Progress, SenderEffect, SenderEvent, SenderState } from './state.ts';
 
 /** The regular interval. With the 2 s between two looks and a transfer of a few seconds, a copy is at most 15 s behind. */
@@ -65,14 +65,16 @@ function follow(state: SenderState, { orders, list, uses }: EventOf<'orders'>, n
     const lane: Lane = { ...(state.lanes.get(order.key) ?? newLane), order };
     const isWatched = order.move === undefined || (order.move.phase === 'copy' && lane.sent !== null);
     let [hasWork, hasPromptWork] = [false, false];
-    for (const { volume, isPrompt } of order.volumes) {
+    for (const { volume, isPrompt, isStreamed, isMissing } of order.volumes) {
       const [{ receiver }, before] = [order, state.progress.get(volume)?.get(order.target)];
       const known = before && before.receiver === receiver ? before : { ...noProgress, receiver, freshAtMs: nowMs };
-      const live = list.volumes[volume]?.live;
+      const kept = list.volumes[volume];
+      const live = kept?.live;
       // The copy of an idle volume is still current.
       const isIdle = isWatched && live && !live.obstacle && !live.changed && live.last === known.snapshot;
       const next = isIdle ? { ...known, upTo: Math.max(known.upTo ?? 0, live.checkedAtMs), freshAtMs: nowMs } : known;
       progress.set(volume, (progress.get(volume) ?? new Map()).set(order.target, next));
+      if (isStreamed && !isMissing && kept && canWait(kept, known, nowMs)) continue;
       // Only a success clears a problem, and the holds of the attempt that had it.
       hasWork ||= (!isIdle || known.problem !== null) && !live?.obstacle;
       hasPromptWork ||= isPrompt === true && !isIdle && live?.obstacle === null;
