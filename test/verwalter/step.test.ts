@@ -173,6 +173,15 @@ describe('a new leader', () => {
     expect(test.state().errors.fetch).toBeNull();
   });
 
+  it('does not wait for the schedule of a dead node that sends, but never answers', () => {
+    const test = node(scheduleOf({ a: 1 }, 10, ids[1]));
+    const held = { schedule: stampOf(scheduleOf({ b: 1 }, 20, ids[1])), lastReportDirect: wallStart + 60_000 };
+    const [fetch] = test.ofType('fetch', test.cluster(leader(1), [member(0, { liveness: 'dead', ...held })]));
+    expect(test.ofType('start-round', test.wait(3000))).toEqual([]);
+    test.send({ kind: 'fetch-failed', request: fetch?.request ?? 0, error: 'no answer' });
+    expect(test.state().phase).toMatchObject({ kind: 'leading' });
+  });
+
   it('gives up on a body after 75 s, unless it has no other', () => {
     const b = scheduleOf({ b: 1 }, 20, ids[1]);
     const [test, joined] = [node(scheduleOf({ a: 1 }, 10, ids[1])), node()];

@@ -26,7 +26,7 @@ function folderFindings({ apps }: Facts): readonly Finding[] {
       const isLater =
         generation >= (identity.gap_generation ?? identity.generation) ||
         identity.moving?.from === host ||
-        identity.formers?.[hostId] === 'move';
+        ['move', 'replayed'].includes(identity.formers?.[hostId] ?? '');
       const isRetiring = identity.forks?.[hostId] && kept?.volumes[volume]?.live?.obstacle === null;
       if (isLater || used <= identity.gap.at || busy || isRetiring) return [];
       const app = appOf(volume);

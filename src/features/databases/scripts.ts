@@ -33,7 +33,7 @@ import redis from './scripts/redis.sh';
  * - `stamp`: prints a time in seconds after its start, and changes the volume after that time, so that a later copy follows.
  *
  * Only PostgreSQL has `fit`, `permit` and `reindex` (postgres-fit.sh), and the verbs for pg_upgrade (postgres-link.sh).
- * Its `inside SQL` runs a statement of the agent, whose commit waits for no receiver.
+ * Its `inside SQL` runs a statement of the agent, also on a server that admits no login from outside.
  * Its `altered` prints the names of the settings of ALTER SYSTEM, and its `settled` fails while a transaction is prepared.
  * Its `run LINES` passes these to psql, and no commit of them waits for a receiver of the log.
  * Only MariaDB and MySQL have `complete DONE FAILED`, which completes a first start that has ended early, and then

@@ -57,12 +57,18 @@ export function isThere(
   );
 }
 
+function hasFailedLately({ resting }: Gathering, addr: string, env: Env): boolean {
+  return (resting[addr] ?? -Infinity) > env.nowMs - failedLatelyMs;
+}
+
 /** Maps each hash that peers currently hold to its holders. The leader does not wait for a hash without holders. */
-function heldHashes(state: State, env: Env): ReadonlyMap<string, readonly string[]> {
+function heldHashes(state: State, phase: Gathering, env: Env): ReadonlyMap<string, readonly string[]> {
   const held = new Map<string, string[]>();
   for (const member of state.members) {
     const { schedule, addr } = member;
     if (schedule === null || !isThere(member, state, env)) continue;
+    // A node that receives nothing is still heard, but never answers.
+    if (member.liveness === 'dead' && hasFailedLately(phase, addr, env)) continue;
     held.set(schedule.hash, [...(held.get(schedule.hash) ?? []), addr]);
   }
   return held;
@@ -70,7 +76,7 @@ function heldHashes(state: State, env: Env): ReadonlyMap<string, readonly string
 
 export function gatherStep(before: State, phase: Gathering, env: Env): Step & { readonly finished: boolean } {
   const state = before;
-  const held = heldHashes(state, env);
+  const held = heldHashes(state, phase, env);
   const have = new Set(phase.found.map((schedule) => schedule.hash));
   const fromStore = state.store.filter((schedule) => held.has(schedule.hash) && !have.has(schedule.hash));
   const found: readonly Schedule[] = [...phase.found, ...fromStore];
@@ -90,8 +96,7 @@ export function gatherStep(before: State, phase: Gathering, env: Env): Step & { 
   }
 
   // The hosts that have the schedule can lead without fetching it.
-  const failedLately = (addr: string): boolean => (phase.resting[addr] ?? -Infinity) > env.nowMs - failedLatelyMs;
-  const hasFailed = missing.some(([, addresses]) => addresses.some(failedLately));
+  const hasFailed = missing.some(([, addresses]) => addresses.some((addr) => hasFailedLately(phase, addr, env)));
   const isStuck = waited >= gatherMaxMs && hasFailed && state.sitsOutUntilMs === null;
   const asked = askHolders(isStuck ? sitOut(state, env) : state, phase, missing, have, env);
   return { ...asked, state: { ...asked.state, phase: { ...phase, found, fetches: asked.fetches } }, finished: false };

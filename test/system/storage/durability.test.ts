@@ -81,7 +81,11 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
   step('stops answering on a host that is cut off, and continues on the other side', async () => {
     const { holder, receiver } = await ledger.protected();
     await ledger.underWrites(async () => {
-      ledger.cluster.network.partition(holder.number);
+      const { network, hosts } = ledger.cluster;
+      const others = hosts.flatMap(({ number }) => (number === holder.number ? [] : number));
+      // The packets of doors are forwarded.
+      network.deafen(holder.number, others, 'prerouting');
+      for (const other of others) network.deafen(other, [holder.number], 'prerouting');
       await ledger.resumed();
       const readsOldData = () =>
         ledger.sql('SELECT 1', holder).then(Boolean, (error) => !/refused/.test(error.message));

@@ -24,7 +24,7 @@ do_run() {
 }
 # The socket also leads to a server that does not listen yet. Its folder is in the lock file.
 do_inside() {
-  for option in synchronous_commit=local default_transaction_read_only=off search_path=pg_catalog; do add_option "$option"; done
+  for option in default_transaction_read_only=off search_path=pg_catalog; do add_option "$option"; done
   export PGDATABASE=template1
   socket=$(sed -n 5p "${PGDATA:-}/postmaster.pid" 2> /dev/null) || :
   ! sql -h "$socket" -c '' 2> /dev/null || PGHOST=${socket:-$PGHOST}

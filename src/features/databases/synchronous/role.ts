@@ -20,6 +20,7 @@ function verifierOf(password: string): string {
 export function roleStatement(password: string, serves: boolean): string {
   return `DO $role$ BEGIN
 IF pg_is_in_recovery() OR NOT ${serves} AND current_setting('synchronous_standby_names') = '' THEN RETURN; END IF;
+SET LOCAL synchronous_commit = local;
 IF to_regrole('${agentRole}') IS NULL THEN CREATE ROLE ${agentRole}; END IF;
 ALTER ROLE ${agentRole} LOGIN SUPERUSER REPLICATION VALID UNTIL 'infinity' PASSWORD '${verifierOf(password)}';
 END $role$`;
