@@ -79,9 +79,9 @@ export class Machine {
       }
     }
     return () => {
-      // nsenter(1) stops when its child does.
-      const parents = childrenOf(process.pid).filter((pid) => childrenOf(pid).some((child) => stopped.has(child)));
-      for (const pid of [...stopped, ...parents]) signalUnlessEnded(pid, 'SIGCONT');
+      for (const pid of stopped) signalUnlessEnded(pid, 'SIGCONT');
+      continueNsenters();
+      for (const delayMs of [200, 2_000]) setTimeout(continueNsenters, delayMs).unref();
     };
   }
 
@@ -96,6 +96,14 @@ export class Machine {
   async halt(): Promise<void> {
     this.#unshare.stdin?.end();
     if (isRunning(this.#unshare)) await once(this.#unshare, 'exit');
+  }
+}
+
+/** nsenter(1) stops itself when it notices that its child has stopped, even if that has continued since. It then reaps nothing. */
+function continueNsenters(parent = process.pid): void {
+  for (const pid of childrenOf(parent).filter((each) => readProc(`${each}/comm`) === 'nsenter\n')) {
+    continueNsenters(pid);
+    signalUnlessEnded(pid, 'SIGCONT');
   }
 }
 

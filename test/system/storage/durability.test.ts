@@ -144,6 +144,8 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
   step('starts with a script that commits on the socket first', async () => {
     await ledger.protected();
     const script = [
+      // The official images have this rule.
+      'echo local all all trust >> "$PGDATA/pg_hba.conf"',
       'docker-entrypoint.sh postgres -c listen_addresses= &',
       "until psql -h /tmp -U postgres -c 'CREATE TABLE early ()' app; do sleep 0.2; done",
       'kill -TERM $! && wait; exec docker-entrypoint.sh postgres',

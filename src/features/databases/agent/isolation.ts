@@ -22,6 +22,8 @@ interface Owner extends Pick<Change, 'app' | 'name'>, Pick<OperationContext, 'id
 
 /** The scheduler waits a minute longer than a program may take to stop. */
 const stopMs = 300_000;
+/** A renewal also finds the loss of the servers' host, and the app stays stopped until then. */
+const watchMs = 3_000;
 const storeMs = 60_000;
 const cleanupMs = 10_000;
 
@@ -51,7 +53,7 @@ export class Isolation {
   async during(work: (isolation: Isolation) => Promise<void>): Promise<void> {
     const { signal } = this.#owner;
     const interrupt = (): void => this.#abort.abort(new Error('interrupted'));
-    const renewal = setInterval(() => this.#renew(), renewMs);
+    const renewal = setInterval(() => this.#renew(), watchMs);
     signal.addEventListener('abort', interrupt);
     if (signal.aborted) interrupt();
     try {
