@@ -76,7 +76,7 @@ function processLines({ host, event, majority }: Outlook, process: ProcessForeca
 }
 
 function volumeLines({ host, event, now, majority }: Outlook, volume: VolumeOutlook): readonly string[] {
-  const { app, name, to, byHand, refusal, isLost, copies, standby, backupUpTo } = volume;
+  const { app, name, to, byHand, refusal, isLost, copies, standby, backupUpTo, receiver } = volume;
   const age = (upTo: number): string => `${formatDuration(Math.max(1000, Math.round((now - upTo) / 1000) * 1000))} old`;
   const kept = [
     ...copies.map((each) => `the copy on ${each.host} is ${age(each.upTo)}`),
@@ -89,7 +89,7 @@ function volumeLines({ host, event, now, majority }: Outlook, volume: VolumeOutl
   }
   if (isLost) return [`is lost already; ${kept || 'it has neither a copy nor a backup'}. See: stellwerk status ${app}`];
   if (kept === '') return [`all its data is at risk: it has neither a copy on an available host nor a backup`];
-  const risk = `later writes are at risk: ${kept}`;
+  const risk = receiver ? `${receiver} has all its commits` : `later writes are at risk: ${kept}`;
   if (to !== null) return [risk, `It fails over to ${to}.`];
   if (byHand !== null)
     return [risk, `It waits for ${host}, or continues on ${byHand} after: stellwerk volumes move ${app}/${name}`];

@@ -17,6 +17,8 @@ export interface VolumeOutlook extends VolumeForecast {
   /** The standby and the last backup have all writes up to these times. Null: there is none. */
   readonly standby: { readonly site: string; readonly upTo: number } | null;
   readonly backupUpTo: number | null;
+  /** The other host that has all commits. */
+  readonly receiver?: string;
 }
 
 export interface Visitors {
@@ -42,7 +44,7 @@ export function outlookOf(forecast: Forecast, { apps, backups, ingress }: Surrou
   const volumes = forecast.volumes.map((volume): VolumeOutlook => {
     const { storage, standby } = apps.find(({ name }) => name === volume.app) ?? {};
     // The facts of the scheduler do not follow a copy while its volume has no writes.
-    const known = storage?.find(({ name }) => name === volume.name)?.copies ?? [];
+    const { copies: known = [], durability } = storage?.find(({ name }) => name === volume.name) ?? {};
     const copies = volume.copies.map(({ host, upTo }) => ({
       host,
       upTo: Math.max(upTo, known.find((each) => each.host === host)?.upTo ?? 0),
@@ -52,6 +54,7 @@ export function outlookOf(forecast: Forecast, { apps, backups, ingress }: Surrou
       ...volume,
       copies: copies.sort((a, b) => b.upTo - a.upTo),
       standby: standby && upTo ? { site: standby.site, upTo } : null,
+      ...(durability?.state === 'synchronous' && durability.receiver && { receiver: durability.receiver }),
       backupUpTo: backups?.tasks[`${volume.app}/${volume.name}`]?.last?.atMs ?? null,
     };
   });

@@ -13,6 +13,7 @@ import { liveDamageOf } from './model/damage-view.ts';
 import type { CopyProgress } from './model/host-notes.ts';
 import { type Keeper, KeeperError, type KeeperList, type KeptVolume } from './model/keeper-api.ts';
 import { replicasOf } from './model/replicas.ts';
+import { containersOf } from './model/users.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { appOf } from './pool/context.ts';
 import { canAsk, historyOf, type Inquiry, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
@@ -140,8 +141,7 @@ export class HostStorage {
     for (const { volume, ...request } of due) {
       try {
         await keeper.promote(volume, { ...request, snapshot: await receiver.complete(volume, request.snapshot) });
-        // The database waits for this pass, so its log can leave the pool without a restart. The keeper reports a failure.
-        if (identityAt(state, volume)?.basis) await keeper.moveLog(volume, { containers: [] }).catch(() => {});
+        await this.#moveLog(volume);
         if (!identityAt(state, volume)?.moving) this.#inspections.catchUp(volume, request.snapshot);
       } catch (error) {
         if (!isBusy(error)) refused.set(volume, { generation: request.generation, text: errorText(error) });
@@ -149,6 +149,16 @@ export class HostStorage {
     }
     this.#refused = refused;
     return due.length;
+  }
+
+  /** Spares a database the restart for its log after a failover or a move. The keeper reports a failure. */
+  async #moveLog(volume: string): Promise<void> {
+    const { keeper, state } = this.#options;
+    const [app, { basis, moving } = {}] = [state()?.apps[appOf(volume)], identityAt(state(), volume)];
+    const name = volume.slice(volume.indexOf('/') + 1);
+    if (app === undefined || !storageOf(app, name)?.log || !(basis || moving)) return;
+    // A failover waits for this pass. After a move, the database may have been faster.
+    await keeper.moveLog(volume, { containers: containersOf(app, [name]).containers }).catch(() => {});
   }
 
   async #save(state: AppsState | null): Promise<void> {

@@ -37,7 +37,10 @@ export async function moveLost(
     .filter(({ name }) => name === (scope.app ?? name))
     .flatMap((app) => lostLeads(app).map((volume) => ({ app, volume })))
     .filter(({ app, volume }) => scope.from === undefined || app.volumes[volume] === scope.from);
-  if (lost.length === 0) throw new Error(nothingLostText(state, scope));
+  if (lost.length === 0)
+    throw new Error(
+      `${nothingLostText(state, scope)}\nOnly a leader declares a volume lost. If most hosts are down, see:  stellwerk status`,
+    );
   const moved: Moved[] = [];
   const off: string[] = [];
   const moveAll = async (): Promise<void> => {

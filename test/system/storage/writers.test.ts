@@ -102,7 +102,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await home.switchOff();
     expect(await run(`volumes move --from ${home.name} --yes`, 1)).toContain('add --host-is-off');
     expect(await run('volumes move shop --host-is-off')).toMatch(
-      new RegExp(`(shop/(data|files): continues on ${copy.name}. Its data is present up to .*){2}`, 's'),
+      new RegExp(`(shop/(data|files): continues on ${copy.name}. Its data is present at least up to .*){2}`, 's'),
     );
     await write();
 

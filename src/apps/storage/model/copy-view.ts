@@ -163,5 +163,5 @@ export function storageHints(app: AppState, views: readonly StorageView[], nowMs
 }
 
 export function presenceText(upToMs: number, isWhole = false): string {
-  return isWhole ? 'No commit is missing.' : `Its data is present up to ${utcText(upToMs)}.`;
+  return isWhole ? 'No commit is missing.' : `Its data is present at least up to ${utcText(upToMs)}.`;
 }
