@@ -3,10 +3,10 @@ import { commandOutcome, newSeries, portPauseAfter } from '../../src/apps/host/c
 import { Checker, type CheckTarget } from '../../src/apps/host/checker.ts';
 import { withLogStart } from '../../src/apps/host/containers.ts';
 import { type CheckedProcess, instanceFacts } from '../../src/apps/host/instance-facts.ts';
-import type { CommandEnd } from '../../src/apps/host/run-command.ts';
 import type { CheckCommand } from '../../src/apps/model/release.ts';
 import { logStart } from '../../src/apps/storage/log-start.ts';
 import { withoutQuotedOutput } from '../../src/base/quoted-output.ts';
+import type { CommandEnd } from '../../src/lithos/tree/run-command.ts';
 import type { ContainerStatus } from '../../src/lithos/tree/status.ts';
 
 const command: CheckCommand = { words: ['/bin/ready'], intervalMs: 30_000, timeoutMs: 5_000, retries: 2 };

@@ -5,8 +5,8 @@ import type { Cause } from '../../base/codes.ts';
 import { redactCredentials } from '../../base/credentials.ts';
 import { withQuotedOutput } from '../../base/quoted-output.ts';
 import type { Fit } from '../../features/databases/fit.ts';
+import type { CommandEnd } from '../../lithos/tree/run-command.ts';
 import type { CheckCommand } from '../model/release.ts';
-import type { CommandEnd } from './run-command.ts';
 
 /** The result of one check. An `unknown` one counts neither as a success nor as a failure. */
 export type Outcome =

@@ -1,4 +1,5 @@
 import { type Fit, nextFit } from '../../features/databases/fit.ts';
+import type { CommandEnd } from '../../lithos/tree/run-command.ts';
 import type { CheckCommand } from '../model/release.ts';
 import {
   type CheckResult,
@@ -17,7 +18,6 @@ import {
   withStableProblem,
 } from './check-series.ts';
 import type { Probe } from './probe.ts';
-import type { CommandEnd } from './run-command.ts';
 
 export interface CommandProbe extends CheckCommand {
   run(): Promise<CommandEnd>;

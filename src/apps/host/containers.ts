@@ -8,6 +8,7 @@ import {
 import { comparedImageOf, fitCall, fitTimeoutMs } from '../../features/databases/fit.ts';
 import type { DoorTable } from '../../lithos/doors/api.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
+import { type CommandEnd, runCommand } from '../../lithos/tree/run-command.ts';
 import type { ContainerStatus, TreeStatus } from '../../lithos/tree/status.ts';
 import type { OwnMetric } from '../../native/scanner.ts';
 import type { InstanceFacts } from '../model/host-facts.ts';
@@ -22,7 +23,6 @@ import { type CheckPlace, type CheckRequest, checkRequestOf } from './check-requ
 import type { Checker, CheckTarget } from './checker.ts';
 import { type CheckedProcess, commandOf, instanceFacts, isAdmitted, needsNoPort, portOf } from './instance-facts.ts';
 import { portWaitMs, preferredWaitMs } from './port-wait.ts';
-import { type CommandEnd, runCommand } from './run-command.ts';
 import { sleepFacts } from './sleep.ts';
 import type { VerdictSender } from './verdict-sender.ts';
 

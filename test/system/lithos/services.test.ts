@@ -14,8 +14,8 @@ import {
 import { totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { runCommand } from '../../../src/apps/host/run-command.ts';
 import { sealSecret } from '../../../src/lithos/secrets/secret.ts';
+import { runCommand } from '../../../src/lithos/tree/run-command.ts';
 import { createScanner } from '../../../src/native/scanner.ts';
 import { generateKey, privateKeyText } from '../../../src/ssh/private-key.ts';
 import { type LithosHost, lithosHost } from '../../support/lithos-host.ts';

@@ -171,7 +171,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
       const { recovered, host } = await volume();
       expect(host).toBe(otherPool(lost).name);
       expect(output).toContain(
-        `present up to ${new Date(recovered!.upTo).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
+        `present at least up to ${new Date(recovered!.upTo).toISOString().slice(0, 19).replace('T', ' ')} UTC`,
       );
       expect((await lostWrites()).filter((atMs) => atMs < recovered!.upTo)).toEqual([]);
 

@@ -4,7 +4,7 @@ import { scriptCall } from '../../../features/databases/scripts.ts';
 import { PostgresPrimary, type PrimaryReport } from '../../../features/databases/synchronous/primary.ts';
 import { roleStatement } from '../../../features/databases/synchronous/role.ts';
 import { type Login, stateOf } from '../../../features/databases/synchronous/session.ts';
-import { runCommand } from '../../host/run-command.ts';
+import { runCommand } from '../../../lithos/tree/run-command.ts';
 import { containerName } from '../../model/state.ts';
 import type { StorageContext } from '../context.ts';
 import type { Primary } from './guard.ts';

@@ -1,10 +1,14 @@
-// Runs the command of a check in a container, through an exec session of the tree.
+// Runs a command of the agent, such as a check, in a container, through an exec session of the tree.
 import type { Socket } from 'node:net';
 import { constants } from 'node:os';
-import { checkSender } from '../../lithos/instance/check-sender.ts';
-import { encodeFrame, exitOf, frameReader, startFrame } from '../../lithos/instance/exec-frames.ts';
-import type { TreeClient } from '../../lithos/tree/client.ts';
-import type { CheckCommand } from '../model/release.ts';
+import { checkSender } from '../instance/check-sender.ts';
+import { encodeFrame, exitOf, frameReader, startFrame } from '../instance/exec-frames.ts';
+import type { TreeClient } from './client.ts';
+
+interface Command {
+  readonly words: readonly string[];
+  readonly timeoutMs: number;
+}
 
 export type CommandEnd =
   | { readonly kind: 'ended'; readonly code: number | null; readonly signal: number | null; readonly output: string }
@@ -19,21 +23,14 @@ const keptBytes = 4_096;
 /** A process in an uninterruptible system call does not end, even after SIGKILL. */
 const killMs = 2_000;
 
-export function runCommand(
-  tree: Pick<TreeClient, 'exec'>,
-  container: string,
-  command: Pick<CheckCommand, 'words' | 'timeoutMs'>,
-): Promise<CommandEnd> {
+export function runCommand(tree: Pick<TreeClient, 'exec'>, container: string, command: Command): Promise<CommandEnd> {
   return tree.exec(container, checkSender).then(
     (socket) => runSession(socket, command).finally(() => socket.destroy()),
     (error: Error) => ({ kind: 'no-session', reason: error.message }),
   );
 }
 
-function runSession(
-  socket: Socket,
-  { words, timeoutMs }: Pick<CheckCommand, 'words' | 'timeoutMs'>,
-): Promise<CommandEnd> {
+function runSession(socket: Socket, { words, timeoutMs }: Command): Promise<CommandEnd> {
   return new Promise((resolve) => {
     const read = frameReader();
     let output = Buffer.alloc(0);
