@@ -1,3 +1,5 @@
+import { median } from '../test/support/median.ts';
+
 /** One result of `npm run bench`. A comparable program is measured in the same run with the same work. */
 export interface BenchRow {
   readonly bench: string;
@@ -89,11 +91,4 @@ function meets({ maxRatio, minRatio, maxValue }: Aim, value: number, ratio: numb
   return ratio === null ? null : ratio <= (maxRatio ?? ratio) && ratio >= (minRatio ?? ratio);
 }
 
-export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b);
-  const middle = sorted.length >> 1;
-  if (sorted.length === 0) return Number.NaN;
-  return sorted.length % 2 === 1
-    ? (sorted[middle] ?? Number.NaN)
-    : ((sorted[middle - 1] ?? 0) + (sorted[middle] ?? 0)) / 2;
-}
+export { median };

@@ -1,6 +1,7 @@
 // The 30 faults of failover-faults.test.ts, and the table of their results.
-import { median } from '../../bench/row.ts';
+
 import { seeded } from '../../src/base/random.ts';
+import { median } from '../support/median.ts';
 
 /** A `deaf` host receives nothing from the others, and they receive nothing from a `mute` one. */
 export type Harm = 'off' | 'cut off' | 'frozen' | 'deaf' | 'mute' | 'cut off from the holder';
