@@ -11,6 +11,7 @@ local releases = require 'stellwerk/apps/releases'
 local stored = require 'stellwerk/apps/stored'
 local transfer = require 'stellwerk/apps/transfer'
 local volumes = require 'stellwerk/apps/volumes'
+local writers = require 'stellwerk/apps/writers'
 local failover = {}
 
 --- The old lease lasts about this long anyway, and a host that returns in time loses nothing.
@@ -38,18 +39,6 @@ function failover.refusal(round, spec)
     end
   end
   return nil
-end
-
---- Whether every container that may have one of the volumes depends on its lease.
----@param app AppState
----@param names string[]
----@return boolean
-local function is_fenced(app, names)
-  for _, name in ipairs(names) do
-    local function is_free(instance) return not stored.settings(releases.spec(app, instance.release), name).failover end
-    if instances.holder(app, { volumes = { name } }, is_free) then return false end
-  end
-  return true
 end
 
 --- Whether a container with the volume has a lease, or may start with one. An earlier release does not count only because
@@ -123,7 +112,7 @@ local function take_over(round, app, spec, first)
     if app.volumes[name] ~= home or app.identities[name].moving or not stored.settings(spec, name).failover then return end
   end
   if damage.awaits_copies(round, app, names) then return end
-  local recovery = is_fenced(app, names) and has_recent_copy(round, app, names) and copies.newest(round, app, group, names)
+  local recovery = writers.are_fenced(app, names) and has_recent_copy(round, app, names) and copies.newest(round, app, group, names)
   if recovery and not recovery.is_outdated then fail_over(round, app, names, recovery) end
 end
 

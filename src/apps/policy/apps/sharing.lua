@@ -3,6 +3,7 @@ local func = require 'stellwerk/func'
 local place = require 'stellwerk/apps/place'
 local releases = require 'stellwerk/apps/releases'
 local volumes = require 'stellwerk/apps/volumes'
+local stored = require 'stellwerk/apps/stored'
 local sharing = {}
 
 --- Has the fields of a program that placement needs.
@@ -44,7 +45,7 @@ function sharing.group(spec, program)
   add(program)
   -- The list grows during the loop.
   for _, volume in ipairs(group.volumes) do
-    if (((spec.storage or {})[volume] or {}).durability or 'off') ~= 'off' then group.needs_pool = true end
+    if stored.demanded_durability(spec, volume) then group.needs_pool = true end
     for _, name in ipairs(users[volume] or {}) do
       local process = not is_member[name] and spec.processes[name]
       if process and process.instances ~= 0 and not process.once then group.memory, group.cpu = group.memory + process.memory, group.cpu + process.cpu end

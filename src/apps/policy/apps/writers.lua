@@ -22,13 +22,25 @@ local function is_stopped(round, app, name)
   return not folder.busy and (not is_wanted or host.facts.shutting_down == true and round.host_count >= constants.least_failover_hosts)
 end
 
+--- Whether every container that may have one of the volumes depends on its lease.
+---@param app AppState
+---@param names string[]
+---@return boolean
+function writers.are_fenced(app, names)
+  for _, name in ipairs(names) do
+    local function is_free(instance) return not stored.settings(releases.spec(app, instance.release), name).failover end
+    if instances.holder(app, { volumes = { name } }, is_free) then return false end
+  end
+  return true
+end
+
 --- Whether the former program ends with its lease, and the next one waits for that.
 ---@param app AppState
 ---@param name string
 ---@return boolean
 local function is_leased(app, name)
-  local function is_free(holder) return not stored.settings(releases.spec(app, holder.release), name).failover end
-  return app.identities[name].lease ~= nil and not is_free(app) and not instances.holder(app, { volumes = { name } }, is_free)
+  local has_failover = stored.settings(releases.spec(app, app.release), name).failover ~= nil
+  return app.identities[name].lease ~= nil and has_failover and writers.are_fenced(app, { name })
 end
 
 --- Whether the host of the volume is lost, and nothing is known to stop its programs there.
