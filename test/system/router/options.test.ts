@@ -233,6 +233,15 @@ describe.skipIf(skipped(routerObstacle === null, 'router options', routerObstacl
       expect(await encodingOf(`http://${url}`), url).toBeUndefined();
   });
 
+  it('sends the range of a static file that it would otherwise compress', async () => {
+    const url = 'http://plain.test/files/assets/app.js';
+    const { text } = await ask(url);
+    expect(await ask(url, { headers: { ...gzip, range: 'bytes=2-9' } })).toMatchObject({
+      status: 206,
+      text: text.slice(2, 10),
+    });
+  });
+
   it.each([
     ['text/event-stream', false],
     ['application/x-ndjson', false],
