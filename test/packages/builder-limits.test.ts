@@ -196,6 +196,7 @@ commands:
     await on('stellwerk builder enable --memory 400Mi');
     // The step ignores the death of its process.
     expect(await failure('hog', 'tail /dev/zero; sleep 600')).toMatch(/limit of 400 MiB.*--memory 1Gi/);
+    expect(await failure('hog', 'yes $(seq -s , 100)')).toContain('has printed more than 256 MiB');
     expect(await failure('hog', 'cat /dev/zero > /big')).toMatch(/limit of 512 MiB.*--disk 1Gi/);
     await on('stellwerk builder enable --memory 2Gi');
     expect(await failure('hog', '(while :; do sleep 600 & done)')).toContain('limit of 4096 processes');

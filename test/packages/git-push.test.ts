@@ -97,7 +97,7 @@ describe.skipIf(skipped(reason === null, 'git push on installed hosts', reason ?
       expect(await run('stellwerk ci trigger')).toEqual({ code: 1, output: expect.stringContaining('deploy key') });
       await must('cat > /home/git/.ssh/authorized_keys', `${deployKey}\n`);
 
-      const body = JSON.stringify({ ref: 'refs/heads/main', commits: 'c'.repeat(2_000_000) });
+      const body = JSON.stringify({ ref: 'refs/heads/main', commits: 'c'.repeat(6_000_000) });
       const curl = `curl -fsS --cacert /root/cert.pem --resolve ui.test:443:${web2}`;
       const deliver = (key: string): string =>
         `${curl} --json @/root/body -H 'X-GitHub-Event: push' https://ui.test/v1/webhooks/shop \\

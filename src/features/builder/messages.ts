@@ -98,9 +98,9 @@ export function outputEvent(line: string): BuildEvent {
   return { event: { kind: 'output', text: line }, lines: [line], isAside: true };
 }
 
-/** A line that is no message is output. Null: it is empty. */
+/** A line without the mark is output. Null: it is empty, or the rest of a message that a kill has cut off. */
 export function readMessage(line: string): DeployMessage | null {
   if (line === '') return null;
-  const message = line.startsWith(mark) ? tryParse(messageSchema, tryParseJson(line.slice(1))) : undefined;
-  return message ?? outputEvent(line);
+  if (!line.startsWith(mark)) return outputEvent(line);
+  return tryParse(messageSchema, tryParseJson(line.slice(1))) ?? null;
 }

@@ -7,9 +7,9 @@ import { openBuildStore } from '../../../src/features/builder/agent/store.ts';
 import { messageLine, outputEvent, readMessage } from '../../../src/features/builder/messages.ts';
 import { scratchFolder } from '../../support/scratch.ts';
 
-it('the half message of a killed build is output', () => {
+it('the half message of a killed build is dropped', () => {
   const half = messageLine(outputEvent('some words')).slice(1, 40);
-  expect(readMessage(half)).toEqual(outputEvent(half));
+  expect(readMessage(half)).toBeNull();
 });
 
 it('a damaged line of a log hides no other', () => {

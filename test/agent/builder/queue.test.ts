@@ -293,7 +293,7 @@ describe('the builder', () => {
     const following = followBuild(as(ben) as never, build, { write: (_, texts) => void lines.push(...texts) });
     const count = logLimits.outputBytes / 1_000;
     for (let index = 1; index <= count; index++) tasks[0].listener.errorLine(`${index} ${'x'.repeat(1_000)}`);
-    tasks[0].listener.line('\x1e{"event": 1}');
+    tasks[0].listener.line('{"event": 1}');
     tasks[0].say({ error: 'RUN has failed' });
     tasks[0].end(1, 'memory', 'the build has exceeded its memory');
     await expect(following).rejects.toThrow('the build has exceeded its memory');

@@ -42,6 +42,8 @@ function requireNone(gaps: readonly Gap[]): void {
 }
 
 export async function runDeployTask(): Promise<number> {
+  // A step that prints faster than the agent reads must wait. Node.js would keep its lines in memory.
+  (process.stdout as unknown as { _handle: { setBlocking(isOn: boolean): void } })._handle.setBlocking(true);
   const lines = agentLines(process.stdin, (text) => void process.stdout.write(text));
   const tunnel = openTunnel(new Socket({ fd: apiFd, readable: true, writable: true }));
   tunnel.catch(() => {});
