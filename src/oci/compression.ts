@@ -1,6 +1,7 @@
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { isZstd, zstdContent } from './zstd.ts';
+import { zstdContent } from './zstd.ts';
+import { isZstd } from './zstd-magic.ts';
 
 const gzipMagic = Buffer.from([0x1f, 0x8b]);
 

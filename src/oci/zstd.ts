@@ -2,17 +2,7 @@
 // and later ones stop silently at a damaged frame. So this finds the ends of the frames, and gives each its own decoder.
 import { pipeline } from 'node:stream';
 import { createZstdDecompress } from 'node:zlib';
-
-const frameMagic = 0xfd2fb528;
-
-/** Such a frame has no content. Each file of pzstd begins with one. */
-function isSkippable(magic: number): boolean {
-  return magic >>> 4 === 0x184d2a5;
-}
-
-export function isZstd(start: Buffer): boolean {
-  return start.length >= 4 && (start.readUInt32LE() === frameMagic || isSkippable(start.readUInt32LE()));
-}
+import { isSkippable, isZstd } from './zstd-magic.ts';
 
 export async function* zstdContent(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const source = bytes[Symbol.asyncIterator]();

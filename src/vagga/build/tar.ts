@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { wholeTar } from '../../oci/whole-tar.ts';
-import { isZstd } from '../../oci/zstd.ts';
+import { isZstd } from '../../oci/zstd-magic.ts';
 import { entryPath, putFile, putFolder, putHardLink, putLink, type Target } from './archive-entry.ts';
 
 export type Compression = 'none' | 'gzip' | 'xz' | 'bzip2' | 'zstd';
@@ -19,7 +19,7 @@ const magics: readonly (readonly [Compression, readonly number[]])[] = [
 
 /** Detects the compression from the first bytes, regardless of the file name. */
 export function compressionOf(start: Uint8Array): Compression {
-  if (isZstd(Buffer.from(start.subarray(0, 4)))) return 'zstd';
+  if (isZstd(start)) return 'zstd';
   return magics.find(([, magic]) => magic.every((byte, index) => start[index] === byte))?.[0] ?? 'none';
 }
 

@@ -2,6 +2,7 @@
 import { adaptedWith, type Latin1 } from '../../../src/features/databases/dumps/adapt.ts';
 import { type DumpFormat, formatOf, headBytes } from '../../../src/features/databases/dumps/format.ts';
 import type { Engine } from '../../../src/features/databases/engine.ts';
+import { isZstd } from '../../../src/oci/zstd-magic.ts';
 
 type Bytes = Uint8Array<ArrayBuffer>;
 
@@ -28,9 +29,8 @@ async function* chunksOf(stream: ReadableStream<Bytes>): AsyncGenerator<Bytes> {
 }
 
 async function* contentOf(file: Blob, onRead?: (bytes: number) => void): AsyncGenerator<Bytes> {
-  const magic = latin1.decode(new Uint8Array(await file.slice(0, 4).arrayBuffer()));
-  if (magic === '\x28\xb5\x2f\xfd')
-    throw new Error('the browser cannot unpack zstd; unpack it first, or use the command');
+  const magic = new Uint8Array(await file.slice(0, 4).arrayBuffer());
+  if (isZstd(magic)) throw new Error('the browser cannot unpack zstd; unpack it first, or use the command');
   const counter = new TransformStream<Bytes, Bytes>({
     transform(bytes, output) {
       onRead?.(bytes.length);
@@ -38,7 +38,7 @@ async function* contentOf(file: Blob, onRead?: (bytes: number) => void): AsyncGe
     },
   });
   const read = file.stream().pipeThrough(counter);
-  if (!magic.startsWith('\x1f\x8b')) return yield* chunksOf(read);
+  if (!latin1.decode(magic).startsWith('\x1f\x8b')) return yield* chunksOf(read);
   try {
     yield* chunksOf(read.pipeThrough(new DecompressionStream('gzip')));
   } catch {

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { errorText } from '../../../base/error-text.ts';
 import { peeked } from '../../../oci/compression.ts';
-import { isZstd } from '../../../oci/zstd.ts';
+import { isZstd } from '../../../oci/zstd-magic.ts';
 import { appId, appIdCount } from '../../model/app-sandbox.ts';
 import { KeeperError, type ReceiveRequest } from '../model/keeper-api.ts';
 import { describeSubvolume, mountOf } from './btrfs.ts';

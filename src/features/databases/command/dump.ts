@@ -10,7 +10,7 @@ import type { RemoteOptions } from '../../../cli/remote/options.ts';
 import type { Session } from '../../../cli/remote/session.ts';
 import { exits, UsageError } from '../../../client/exits.ts';
 import { decompressed, peeked } from '../../../oci/compression.ts';
-import { isZstd } from '../../../oci/zstd.ts';
+import { isZstd } from '../../../oci/zstd-magic.ts';
 import { partTitle } from '../agent/select.ts';
 import { outputOf, through } from '../agent/server.ts';
 import { formatFor } from '../dumps/format.ts';
