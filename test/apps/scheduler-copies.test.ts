@@ -9,6 +9,7 @@ import {
   verdictMs,
   verdictsOn,
 } from '../../src/apps/storage/replication/boot-check.ts';
+import { missedCopies } from '../../src/apps/storage/replication/left-copies.ts';
 import { dueOrders } from '../../src/apps/storage/replication/plan.ts';
 import {
   awaitsCopies,
@@ -581,6 +582,25 @@ describe('a holder that is behind its copy', () => {
     await say('ahead', generation);
     expect(identity(cluster)).toMatchObject({ generation: generation + 1, host: home.name });
     expect(identity(cluster).lost).toBeUndefined();
+  });
+
+  it('advises to wait for the lost host of the copy, which later keeps what the volume has continued without', async () => {
+    const { cluster, home, copy, third } = await behind();
+    const { id, generation } = identity(cluster);
+    const held = { id: 'held', atMs: cluster.nowMs, volume: { id, generation }, holds: ['copy 1'], marks: [] };
+    copy.link = 'off';
+    await cluster.pass(2);
+    expect(lostVolumes(cluster.app!, { hosts: cluster.state.hosts })[0]?.text).toMatch(
+      new RegExp(`bring ${copy.name} back.*--use-copy`, 's'),
+    );
+    await move(cluster, { host: home.name, data: 'copy' });
+    await until(cluster, () => home.holds('data') && !identity(cluster).claim);
+    const missedOn = ({ id: hostId }: Machine, snapshot: object = held) =>
+      missedCopies(cluster.state, hostId, { 'shop/data': { snapshots: [snapshot] } } as never);
+    expect(missedOn(copy)).toMatchObject([{ volume: 'shop/data', snapshot: 'held' }]);
+    expect(missedOn(third)).toEqual([]);
+    expect(missedOn(copy, { ...held, volume: { id, generation: generation + 1 } })).toEqual([]);
+    expect(missedOn(copy, { ...held, marks: [{ reason: 'diverged' }] })).toEqual([]);
   });
 
   it('lets no program start until the schedule has withdrawn it, or all copies have accepted it', async () => {

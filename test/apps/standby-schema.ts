@@ -4,7 +4,6 @@ import type { Mark } from '../../src/apps/model/mark.ts';
 import type {
   BaseSnapshot,
   EndedPair,
-  Gap,
   LeftVolume,
   PairedVolume,
   SeenProgress,
@@ -12,13 +11,14 @@ import type {
   StandbyState,
   SwitchState,
 } from '../../src/apps/model/standby.ts';
-import type { Fork } from '../../src/apps/model/volume-state.ts';
+import type { Fork, Gap } from '../../src/apps/model/volume-state.ts';
 import { reason } from './cause-schema.ts';
 import { list, number, oneOf, optional, record, table, text } from './strict-schema.ts';
 
 const identity = { id: text, generation: number };
 const fork = { snapshot: text, at: number, up_to: optional(number) };
-const gap = optional(record<Gap>({ ...fork, until: number, generation: optional(number) }));
+export const gapRecord = record<Gap>({ ...fork, until: number, generation: optional(number) });
+const gap = optional(gapRecord);
 
 export const forkRecord = record<Fork>(fork);
 

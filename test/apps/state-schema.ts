@@ -41,7 +41,7 @@ import type { BackupStop, MoveState, VolumeState } from '../../src/apps/model/vo
 import type { RefusalCode } from '../../src/base/codes.ts';
 import { reason } from './cause-schema.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
-import { endedPair, forkRecord, formerHosts, standby } from './standby-schema.ts';
+import { endedPair, forkRecord, formerHosts, gapRecord, standby } from './standby-schema.ts';
 import {
   boolean,
   either,
@@ -469,6 +469,7 @@ const volume = record<VolumeState>({
   ),
   ...formerHosts,
   gap: optional(forkRecord),
+  missed_copies: optional(table(gapRecord)),
   first_files: optional(
     record<At<VolumeState, 'first_files'>>({ process: text, id: text, image: text, update: number, served: flag }),
   ),

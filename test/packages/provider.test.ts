@@ -140,6 +140,27 @@ describe.skipIf(skipped(reason === null, 'the actions of a provider', reason ?? 
       await continueFromCopy(host);
     });
 
+    step('continues with an earlier disk while its copy is down, which then reports the later writes', async () => {
+      const host = await holder();
+      const image = await imageOf(host);
+      const { copies } = await volume();
+      const other = hosts.find(({ name }) => name === copies[0]?.host)!;
+      await Promise.all([host.cutPower(), other.cutPower()]);
+      await host.bootImage(image);
+      await wait('the advice to wait', () =>
+        asked().must(`stellwerk status notes | grep -E 'bring ${other.name} back|let ${other.name} answer'`),
+      );
+      await run(`volumes move notes/web ${host.name} --use-copy --yes`);
+      expect(await lostWrites()).toEqual(acknowledged.slice(-1));
+      await other.switchOn();
+      const restore = await wait('the diverged data', () =>
+        asked().must("stellwerk status --all | grep -oP 'sets the newer writes aside: stellwerk \\K[^.]+'"),
+      );
+      await run(`${restore.trim()} --yes`);
+      expect(await lostWrites()).toEqual([]);
+      await writeAndCopy();
+    });
+
     step('stays out as a clone with the same machine id, until setup makes it a new host', async () => {
       const [original, clone] = [await holder(), all[3]!];
       await clone.bootImage(await imageOf(original));

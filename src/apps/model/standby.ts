@@ -2,7 +2,7 @@
 import type { Cause } from '../../base/codes.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { Mark } from './mark.ts';
-import type { Fork, VolumeState } from './volume-state.ts';
+import type { Gap, VolumeState } from './volume-state.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -102,13 +102,6 @@ export interface LeftVolume extends Pick<VolumeState, 'id' | 'formers' | 'forks'
   readonly gap?: Gap;
   /** The id of the host whose folder is a recovered backup that no program has used. */
   readonly unused?: string;
-}
-
-/** A copy from after `up_to` and before `until` has writes that the volume has continued without. */
-export interface Gap extends Fork {
-  readonly until: number;
-  /** Copies of later generations are from the other site. */
-  readonly generation?: number;
 }
 
 export interface PairedVolume extends VolumeIdentity {

@@ -155,6 +155,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly gap?: Fork;
   /** The generation that began with `gap`, if that is not the present one. */
   readonly gap_generation?: number;
+  /** By id: the hosts that had a copy, but were lost when the volume continued without its folder. */
+  readonly missed_copies?: Readonly<Record<string, Gap>>;
   /** By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark. */
   readonly unstopped?: Readonly<Record<string, Mark>>;
   /** The move with its data that is under way. */
@@ -188,6 +190,13 @@ export interface Fork {
   readonly at: number;
   /** The time of the copy. Absent for a restore. */
   readonly up_to?: number;
+}
+
+/** A copy from after `up_to` and before `until` has writes that the volume has continued without. */
+export interface Gap extends Fork {
+  readonly until: number;
+  /** Copies of later generations are not concerned. */
+  readonly generation?: number;
 }
 
 /** Where the programs of a lost volume could continue. */

@@ -542,7 +542,7 @@
 --- A copy from after `up_to` and before `until` has writes that the volume has continued without.
 ---@class Gap: Fork
 ---@field until number
---- Copies of later generations are from the other site.
+--- Copies of later generations are not concerned.
 ---@field generation? number
 
 ---@class HostFacts
@@ -2005,6 +2005,8 @@
 ---@field gap? Fork
 --- The generation that began with `gap`, if that is not the present one.
 ---@field gap_generation? number
+--- By id: the hosts that had a copy, but were lost when the volume continued without its folder.
+---@field missed_copies? table<string, Gap>
 --- By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark.
 ---@field unstopped? table<string, Mark>
 --- The move with its data that is under way.

@@ -1,7 +1,7 @@
 // Finds the writes that a former host of a volume has and the volume lacks.
 import { groupBy } from '../../../base/group-by.ts';
-import type { Fork, VolumeState } from '../../model/volume-state.ts';
-import type { ForkPoint, KeeperList } from './keeper-api.ts';
+import type { Fork, Gap, VolumeState } from '../../model/volume-state.ts';
+import type { ForkPoint, KeeperList, Snapshot } from './keeper-api.ts';
 
 /** The part of a request that makes the keeper of a former host mark its folder. */
 export function forkOf(
@@ -14,6 +14,13 @@ export function forkOf(
 
 export function forkPointOf({ snapshot, at, up_to: upTo }: Fork): ForkPoint {
   return { snapshot, atMs: Math.floor(at), ...(upTo !== undefined && { upToMs: Math.floor(upTo) }) };
+}
+
+/** Only the newest copy has a hold, so an earlier one is not marked when a person has discarded that. */
+export function isInGap({ id, atMs, holds, marks, volume }: Snapshot, gap: Gap): boolean {
+  const { snapshot, up_to: upTo = 0, until, generation = Number.POSITIVE_INFINITY } = gap;
+  const isOpen = holds.some((owner) => owner.startsWith('copy ')) && !marks.some(({ reason }) => reason === 'diverged');
+  return isOpen && id !== snapshot && atMs > upTo && atMs <= until && (volume?.generation ?? 0) <= generation;
 }
 
 export interface DivergedPart {

@@ -1,5 +1,6 @@
 // Ranks the ways to continue a lost volume by the data that they lose. `status`, `forget` and `move` all show this list.
 import { type AdvisedCommand, stellwerk } from '../../../base/advice.ts';
+import { ownEntry } from '../../../base/own-entry.ts';
 import type { BackupsView } from '../../../features/backups/model/api.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
@@ -27,6 +28,7 @@ export interface Way {
     | 'check'
     | 'rival'
     | 'copy'
+    | 'absent-copy'
     | 'older-copy'
     | 'outdated-copy'
     | 'folder'
@@ -92,8 +94,8 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   ];
   // The time of a current copy is that of the last write, so the later backup of an idle volume has no more data.
   const current = copies.filter(({ kind }) => kind === 'copy');
-  return [original(situation), ...current, ...newestFirst(lossy), ...empty(situation)].map((way) =>
-    withObstacle(way, situation),
+  return [original(situation), ...current, ...absentCopies(situation), ...newestFirst(lossy), ...empty(situation)].map(
+    (way) => withObstacle(way, situation),
   );
 }
 
@@ -242,6 +244,15 @@ function soundCopies(situation: Situation): readonly Way[] {
   });
   return ways.toSorted(
     (a, b) => Number(a.kind === 'outdated-copy') - Number(b.kind === 'outdated-copy') || byTime(a, b),
+  );
+}
+
+/** Such a host may never return, so the other ways are offered too. */
+function absentCopies(situation: Situation): readonly Way[] {
+  return Object.entries(situation.identity.copies ?? {}).flatMap(([host, state]): readonly Way[] =>
+    state !== 'new' && ownEntry(situation.hosts, host)?.lost !== undefined
+      ? [{ kind: 'absent-copy', host, upToMs: copiedUpTo(situation, host) ?? null, command: null, isUncertain: true }]
+      : [],
   );
 }
 

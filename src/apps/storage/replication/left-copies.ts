@@ -1,7 +1,8 @@
-// Finds the copies that have writes which their volume lacks, because its holder has gone back in time.
+// Finds the copies that have writes which their volume lacks, because it has gone back in time.
 import { groupBy } from '../../../base/group-by.ts';
 import { hasLeft, isOffBranches } from '../../model/lineage.ts';
 import type { AppsState } from '../../model/state.ts';
+import { forkPointOf, isInGap } from '../model/diverged.ts';
 import type { ForkPoint, KeeperList, Snapshot } from '../model/keeper-api.ts';
 import { replicasOf } from '../model/replicas.ts';
 import { appOf } from '../pool/context.ts';
@@ -63,4 +64,15 @@ export function leftSpares(state: AppsState | null, hostId: string, kept: Kept):
     return [{ volume, next: 'none', isLeft: (copy) => isOffBranches(copy, identity, identity.branches ?? []) }];
   });
   return [...groupBy(compared, ({ volume }) => appOf(volume)).values()].flatMap((all) => unmarkedOf(all, kept));
+}
+
+/** Those that the volume has continued without while this host was lost. A later generation says nothing about them. */
+export function missedCopies(state: AppsState | null, hostId: string, kept: Kept): readonly LeftCopy[] {
+  return Object.entries(kept).flatMap(([volume, { snapshots }]) => {
+    const gap = identityAt(state, volume)?.missed_copies?.[hostId];
+    if (gap === undefined) return [];
+    return snapshots.flatMap((copy) =>
+      isInGap(copy, gap) ? { volume, snapshot: copy.id, fork: forkPointOf(gap) } : [],
+    );
+  });
 }

@@ -2,11 +2,11 @@
 
 import { groupBy } from '../../../base/group-by.ts';
 import { ownEntry } from '../../../base/own-entry.ts';
-import { type Gap, targetOf } from '../../model/standby.ts';
+import { targetOf } from '../../model/standby.ts';
 import type { AppsState } from '../../model/state.ts';
 import type { VolumeState } from '../../model/volume-state.ts';
 import { isHeld, ownIdentities } from '../claims.ts';
-import { forkPointOf } from '../model/diverged.ts';
+import { forkPointOf, isInGap } from '../model/diverged.ts';
 import type { KeptVolume, RetireRequest, Snapshot } from '../model/keeper-api.ts';
 import { type Cleanup, isOfferedTo, type Order } from './orders.ts';
 
@@ -122,11 +122,4 @@ export function standbyCleanup(
 /** It was received, and nobody has asked for it for another reason. */
 export function isPlainCopy({ receivedAtMs, marks }: Snapshot): boolean {
   return receivedAtMs !== undefined && marks.every(({ reason }) => reason === 'copy' || reason === 'timer');
-}
-
-/** Only the newest copy has a hold, so an earlier one is not marked when a person has discarded that. */
-function isInGap({ id, atMs, holds, marks, volume }: Snapshot, gap: Gap): boolean {
-  const { snapshot, up_to: upTo = 0, until, generation = Number.POSITIVE_INFINITY } = gap;
-  const isOpen = holds.some((owner) => owner.startsWith('copy ')) && !marks.some(({ reason }) => reason === 'diverged');
-  return isOpen && id !== snapshot && atMs > upTo && atMs <= until && (volume?.generation ?? 0) <= generation;
 }
