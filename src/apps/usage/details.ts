@@ -1,5 +1,6 @@
 // Status classes, percentiles, paths, memory and CPU of one app: the query for each host, and the sum of the answers.
 import { groupBy } from '../../base/group-by.ts';
+import { anyMetric } from '../../cantal/query/any-metric.ts';
 import type { ByHost } from '../../cantal/remote/by-host.ts';
 import type { PathUsage, ResourceUsage, UsageDetails } from '../model/usage.ts';
 import { detailGroup } from '../router/request-details.ts';
@@ -16,12 +17,9 @@ const maxPathSeries = 2_000;
 const microsPerSecond = 1_000_000;
 
 export function detailRules(app: string, period: Period): Readonly<Record<string, unknown>> {
-  // A host would test a regular expression with the name of each of its metrics.
-  const anyOf = ([metric, ...others]: readonly string[]): unknown =>
-    others.length === 0 ? ['Eq', 'metric', metric] : ['Or', ['Eq', 'metric', metric], anyOf(others)];
   const of = (group: string, ...metrics: readonly string[]) => [
     'And',
-    ['And', ['Eq', 'app', app], anyOf(metrics)],
+    ['And', ['Eq', 'app', app], anyMetric(metrics)],
     // A program can export the same labels, but its series have a pid.
     ['And', ['Eq', 'group', group], ['Not', ['Has', 'pid']]],
   ];

@@ -1,9 +1,7 @@
 // Deploys the changed databases of a release before its code.
 
-import { clockOf } from '../../../client/clock.ts';
 import { exits } from '../../../client/exits.ts';
 import { observerOf } from '../../../client/observer.ts';
-import { poll } from '../../../client/poll.ts';
 import { databasesFirst } from '../../../features/databases/own-release.ts';
 import type { AppView } from '../../model/api.ts';
 import { keptImagesOf } from '../../model/contents.ts';
@@ -11,7 +9,8 @@ import { imagePath, missingImages } from '../../model/missing-images.ts';
 import { derivedRelease } from '../../model/release.ts';
 import { packRelease } from '../../project/image/pack-release.ts';
 import type { Checked } from '../candidate.ts';
-import { appView, placedImagesOf } from '../cluster/requests.ts';
+import { awaitApp } from '../cluster/await-app.ts';
+import { placedImagesOf } from '../cluster/requests.ts';
 import { send, signerOf } from '../send/send.ts';
 import { start } from './start.ts';
 
@@ -46,7 +45,7 @@ export async function deployDatabases(checked: Checked): Promise<Checked | numbe
       if (late) report.progress('start', `waits until ${late.name} is ready again`);
       return late === undefined;
     };
-    const view = await poll(clockOf(cluster), returnMs, () => appView(cluster, app), isReady);
+    const view = await awaitApp(cluster, app, returnMs, isReady);
     return { ...checked, view, old: own, over: [packed.id], plan: { ...plan, release: plan.release + 1 } };
   });
 }

@@ -2,7 +2,8 @@
 
 import * as v from 'valibot';
 import { Cancelled, Deposed, type OperationContext, type OperationKind } from '../../../agent/operations/kind.ts';
-import { ActionRefused, appView, sendAction } from '../../../apps/deployment/cluster/requests.ts';
+import { awaitApp } from '../../../apps/deployment/cluster/await-app.ts';
+import { ActionRefused, sendAction } from '../../../apps/deployment/cluster/requests.ts';
 import { operate, operateUntilDone, volumesOn } from '../../../apps/deployment/cluster/volumes.ts';
 import type { AppView } from '../../../apps/model/api.ts';
 import { shortfallLines } from '../../../apps/model/process-notes.ts';
@@ -228,9 +229,7 @@ async function started({ cluster, name, print, progress }: Work, app: string): P
     return view === null || own === undefined || hasSettled(own, () => false) || isStuck(own, view);
   };
   progress({ text: `Starting ${title}` });
-  const own = processIn(
-    await poll(clockOf(cluster), process.update.readyWithinMs, () => appView(cluster, app), isOver),
-  );
+  const own = processIn(await awaitApp(cluster, app, process.update.readyWithinMs, isOver));
   const isReady = own !== undefined && own.ready > 0;
   if (isReady || own?.wanted === 0) {
     const closed = `${title} is ready. If a program does not connect again:  stellwerk restart ${app}/PROCESS`;

@@ -1,4 +1,5 @@
 import { nodeSums, type SumRequest, sumRules } from '../../../agent/overview/node-sums.ts';
+import { anyMetric } from '../../../cantal/query/any-metric.ts';
 import type { ByHost } from '../../../cantal/remote/by-host.ts';
 import { busyFields, idleFields } from '../../../cantal/usage.ts';
 import type { SiteFigures } from '../../../datacenters/report.ts';
@@ -7,10 +8,8 @@ export const usageEveryMs = 15_000;
 const ticksPerSecond = 100;
 const mebibyte = 2 ** 20;
 
-/** Without a regular expression, which would be tried on every metric of each host. */
 function wanted(group: string, fields: readonly string[], growth: boolean): SumRequest {
-  const names = fields.map((field): readonly unknown[] => ['Eq', 'metric', `${group}.${field}`]);
-  const anyName = names.reduce((others, name) => ['Or', others, name]);
+  const anyName = anyMetric(fields.map((field) => `${group}.${field}`));
   return { condition: ['And', anyName, ['Not', ['Has', 'cpu']]], growth, byMetric: false };
 }
 
