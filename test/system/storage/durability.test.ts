@@ -77,6 +77,8 @@ describe.skipIf(skipped(obstacle === null, 'durability', obstacle ?? ''))('durab
     await ledger.resumed();
     await expect.poll(() => ledger.status(), patiently).toContain('must admit the role stellwerk_agent');
     await setRule('1d');
+    // A failover takes the configuration files from the last copy.
+    await ledger.copied();
   });
 
   step('stops answering on a host that is cut off, and continues on the other side', async () => {
