@@ -31,7 +31,7 @@ const directAdvice: readonly Advice[] = [
 const sshAdvice: readonly Advice[] = [
   [
     /status 255/,
-    'ssh could not log in, and has printed why. If it could not connect, check that the host runs, and its address and port. If your key was refused, an administrator runs "stellwerk users add NAME KEY", or for a further key "stellwerk users change NAME --add-key KEY".',
+    'ssh could not log in, and has printed why. If it could not connect, check that the host runs, and its address and port. If the host closed the connection, too many logins may have begun at once (MaxStartups of sshd); repeat the command. If your key was refused, an administrator runs "stellwerk users add NAME KEY", or for a further key "stellwerk users change NAME --add-key KEY".',
   ],
   [
     /Protocol error/,

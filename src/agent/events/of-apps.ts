@@ -92,7 +92,7 @@ function actionEvents(
       instances === undefined
         ? `${process} follows its manifest again`
         : `${process} is scaled to ${instances} ${instances === 1 ? 'instance' : 'instances'}`,
-    restart: `Restart of ${process ?? 'all instances'}`,
+    restart: `Restart of ${process ?? 'the processes'}`,
     pause: 'The app is paused',
     resume: 'The app is resumed',
     stop: 'The app is stopped',

@@ -77,7 +77,9 @@ export function watchCluster(options: ClusterWatchOptions): () => Promise<void> 
     const serves = (name: string): boolean => {
       const app = ownEntry(state?.apps, name);
       // A standby is meant not to run, so the end of its problem is a recovery.
-      return app?.standby?.role === 'standby' || (app?.release !== undefined && !app.halt);
+      if (app?.standby?.role === 'standby') return true;
+      const counts = Object.keys(app?.processes ?? {}).map((process) => ownEntry(app?.scaled, process)?.count);
+      return app?.release !== undefined && !app.halt && !(counts.length > 0 && counts.every((count) => count === 0));
     };
     const present = problems.filter((each) => !isOutdated(each));
     const seen = { problems: present, firing, active, isVisible, serves, nowMs: nowMs() };

@@ -314,4 +314,5 @@ it.each([
   const apps = { hosts: { n2: { id } }, apps: { shop: { name: 'shop', instances: {}, identities: {}, volumes } } };
   const facts = { members, apps, nowMs, isDrained: (each: string) => each === 'drained' };
   expect(goneFindings(facts as never)).toMatchObject([{ kind: 'node-gone', severity }]);
+  expect(JSON.stringify(goneFindings(facts as never)).includes('Check its power')).toBe(severity === 'critical');
 });

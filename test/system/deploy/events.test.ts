@@ -128,6 +128,7 @@ describe.skipIf(skipped(obstacle === null, what, obstacle ?? ''))(what, { timeou
     await expect
       .poll(async () => (await ofLoop('problem,resolved')).map(({ kind }) => kind), patiently)
       .toEqual(['problem', 'resolved']);
+    expect(await ofLoop('resolved')).toMatchObject([{ level: 'info' }]);
   });
 
   step.skipIf(noBrowser(what))('shows them in Chromium, and sets a secret there', async () => {

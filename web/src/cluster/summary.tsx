@@ -1,6 +1,6 @@
 import './cluster.css';
 import type { ComponentChildren } from 'preact';
-import { type HeldPlot, lastKnown, type PlotData } from '../charts/plot-data.ts';
+import { currentOf, type HeldPlot, type PlotData } from '../charts/plot-data.ts';
 import type { Overview } from '../client/api.ts';
 import { formatCount } from '../common/format.ts';
 import { Mark, type Tone } from '../common/mark.tsx';
@@ -32,7 +32,7 @@ export function ServiceTiles({ matrix, plots }: Omit<Props, 'overview'>) {
   return (
     <>
       {plots.plots.map((plot, index) => (
-        <PlotTile key={index} plot={plot} />
+        <PlotTile key={index} plot={plot} times={plots.timestamps} />
       ))}
       {matrix.map(({ process, total }) => (
         <Tile
@@ -49,13 +49,13 @@ export function ServiceTiles({ matrix, plots }: Omit<Props, 'overview'>) {
 }
 
 /** Shows a single figure for comparison with the plot's threshold. */
-function PlotTile({ plot: { title, threshold, lines } }: { plot: HeldPlot }) {
+function PlotTile({ plot: { title, threshold, lines }, times }: { plot: HeldPlot; times: readonly number[] }) {
   const [line, ...others] = lines;
   if (threshold === null || line === undefined || others.length > 0) return null;
-  const value = lastKnown(line.column);
+  const value = currentOf(times, line.column);
   return (
     <Tile term={title} value={formatCount(value)}>
-      {value === null ? 'no figures yet; ' : value >= threshold ? 'above ' : 'below '}
+      {value === null ? 'no current figure; ' : value >= threshold ? 'above ' : 'below '}
       the threshold {value === null ? 'is' : 'of'} {formatCount(threshold)}
     </Tile>
   );

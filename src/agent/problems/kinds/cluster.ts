@@ -34,8 +34,10 @@ export const clusterKinds = {
     notifyAfterRounds: 3,
     hasOwnEvent: true,
     causes: { isLoss: true },
-    advice: ({ host, hasVolumes }) => [
-      'Check its power, its network and its agent. ',
+    advice: ({ host, hasVolumes, isPlanned }) => [
+      isPlanned
+        ? advice`It was drained. When it is back: ${stellwerk('hosts', 'undrain', host)}. `
+        : 'Check its power, its network and its agent. ',
       hasVolumes
         ? advice`To continue its volumes from their copies, without the last writes, switch it off and run: ${stellwerk('volumes', 'move', '--from', host)}. `
         : '',

@@ -245,7 +245,8 @@ export class KeptValues {
     if (sealed !== undefined) return this.#register({ sealed });
     const what = `${variable ?? path[0]} of ${service.name}`;
     const reason = this.#isWithheld(names) ? '' : ', and no serving release has this value as it is written now';
-    const refusal = `${what} needs ${names.join(', ')}${reason}. ${this.#fix(names)}`;
+    const needed = names.join(', ') === variable ? 'a value' : names.join(', ');
+    const refusal = `${what} needs ${needed}${reason}. ${this.#fix(names)}`;
     return this.#register({ refusal, ...(variable !== undefined && { variable }) });
   }
 
