@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import type { Booted } from './booted.ts';
 
 export interface MachineNetwork {
@@ -6,6 +6,8 @@ export interface MachineNetwork {
   connect(machine: Pick<Booted, 'pid'>, number: number): void;
   /** Without its cable, a machine keeps its address and routes, and gets no error for a packet. */
   plug(number: number, isPlugged: boolean): void;
+  /** For a machine that has stopped. Until the kernel has freed its network, that would still refuse connections. */
+  disconnect(number: number): void;
   remove(): void;
 }
 
@@ -31,9 +33,12 @@ export function connectMachines(name: string, machines: readonly Booted[]): Mach
   }
   const plug = (number: number, isPlugged: boolean): void =>
     ip('-n', name, 'link', 'set', ends.get(number) ?? '', ...(isPlugged ? ['master', 'bridge'] : ['nomaster']));
+  // The interface may be gone already.
+  const disconnect = (number: number): void =>
+    void spawnSync('ip', ['-n', name, 'link', 'del', ends.get(number) ?? '']);
   ip('netns', 'add', name);
   ip('-n', name, 'link', 'add', 'bridge', 'type', 'bridge');
   ip('-n', name, 'link', 'set', 'bridge', 'up');
   for (const [index, machine] of machines.entries()) connect(machine, index + 1);
-  return { connect, plug, remove: () => ip('netns', 'del', name) };
+  return { connect, plug, disconnect, remove: () => ip('netns', 'del', name) };
 }

@@ -85,6 +85,7 @@ export class SoakHost {
     const { machine } = this;
     this.machine = null;
     await machine?.stop();
+    if (machine !== null) this.#network.disconnect(this.number);
   }
 
   /** Returns a folder with the disk as a power cut would leave it now. */
