@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { type Booted, boot, type Said } from '../packages/booted.ts';
 import { connectMachines } from '../packages/network.ts';
-import { debianPackage } from '../packages/place.ts';
+import { architecture } from '../packages/place.ts';
 import { copyProgram, serviceNames, startServices } from './guides-services.ts';
 import type { User } from './guides-steps.ts';
 
@@ -14,7 +14,9 @@ export type Name = (typeof names)[number];
 export const stepTimeoutMs = 900_000;
 export const addressOf = (name: Name): string => `203.0.113.${names.indexOf(name) + 1}`;
 
-const apps = ['hello.apps', 'shop', 'shop--staging.apps', 'wiki', 'wiki.apps'].map((name) => `${name}.example.com`);
+const apps = ['hello.apps', 'notes.apps', 'shop', 'shop--staging.apps', 'wiki', 'wiki.apps'].map(
+  (name) => `${name}.example.com`,
+);
 
 const hostsFile = (appsAddress: string): string => `127.0.0.1 localhost
 ${names.map((name) => `${addressOf(name)} ${name} ${name}.example.com`).join('\n')}
@@ -48,16 +50,23 @@ export class GuideHosts {
     return machine;
   }
 
-  async addLaptop(): Promise<void> {
+  async addLaptop(file: string, version: string): Promise<void> {
     const laptop = await this.#create('laptop');
     copyProgram(laptop, 'git');
     // Builds cannot keep their cache on overlayfs. Docker's unused folder is on a real disk.
     await laptop.must('mount --bind /var/lib/docker /home');
     await laptop.must(`set -e\n${addUser('anna')}\n${addUser('ben')}`);
-    laptop.copyIn(debianPackage(), `/home/anna/${basename(debianPackage())}`);
-    await this.installClient();
+    await this.replacePackage(file, version);
     this.#certificate = await startServices(laptop);
     await laptop.must(trust, { input: this.#certificate });
+  }
+
+  /** Makes the file the only package in anna's home folder, and installs its command. */
+  async replacePackage(file: string, version: string): Promise<void> {
+    const laptop = this.machine('laptop');
+    await laptop.must('rm -f ~anna/stellwerk_*.deb');
+    laptop.copyIn(file, `/home/anna/stellwerk_${version}-1_${architecture}.deb`);
+    await this.installClient();
   }
 
   /** Unpacks the command from the package in anna's home folder. */

@@ -2,10 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { copyVersion, patchVersion } from '../packages/installed.ts';
-import { tutorialSteps } from '../packages/tutorial-steps.ts';
+import { debianPackage, ownVersion } from '../packages/place.ts';
+import { linePattern, tutorialSteps } from '../packages/tutorial-steps.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
 import { busyboxImage, postgresImage, psqlImage, redisImage } from '../support/stack-images.ts';
 import { untilPasses } from '../support/until.ts';
+import { buildReleasedPackage, lastRelease } from '../system/upgrade/released.ts';
 import { addressOf, type GuideHosts } from './guides-hosts.ts';
 import { copyProgram, publishImage, receivedFile } from './guides-services.ts';
 import { type Guide, type GuideStep, guideText, type User } from './guides-steps.ts';
@@ -75,22 +77,37 @@ const orders =
 /** The guides allow the loss of the last seconds. */
 const untilCopied = () => sleep(30_000);
 
-/** Leaves the hosts as the tutorial does, with the app `hello` on `web1`. */
+const notes = `mkdir notes; cd notes
+printf '%s\\n' 'image: busybox:stable' 'run: httpd -f -p 8080 -h /data' 'memory: 32Mi' 'volumes: {/data: data}' 'check: tcp' > stellwerk.yaml
+stellwerk deploy
+stellwerk exec notes -- sh -c 'echo before the upgrade > /data/index.html'`;
+
+const expectNotes = (hosts: GuideHosts) => expectPage(hosts, 'notes.apps.example.com', 'before the upgrade');
+
+/** Leaves `web1` with an app and data of the last release, upgraded to the package of this checkout. */
 export async function begin(hosts: GuideHosts): Promise<void> {
-  await hosts.addLaptop();
+  await hosts.addLaptop(await buildReleasedPackage(), lastRelease);
   await hosts.addServer('web1', '10G');
   const version = postgresVersion() ?? '';
   const postgres = await postgresImage(version, ['psql', 'pg_dump', 'pg_dumpall', 'pg_restore']);
   const others = await Promise.all([busyboxImage(), psqlImage(version), redisImage()]);
   for (const image of [postgres, { ...postgres, name: 'postgres:18' }, ...others])
     publishImage(hosts.machine('laptop'), image);
-  await aside(
-    hosts,
-    tutorialSteps()
-      .slice(1, 4)
-      .map(({ script }) => script)
-      .join(''),
-  );
+  await aside(hosts, `stellwerk setup --domain apps.example.com root@web1.example.com\n${notes}`);
+  await hosts.replacePackage(debianPackage(), ownVersion);
+  await aside(hosts, 'stellwerk hosts upgrade root@web1.example.com');
+  await expectNotes(hosts);
+}
+
+/** The laptop already has the command. The output of `setup` differs on a host that is set up. */
+export async function followTutorial(hosts: GuideHosts): Promise<void> {
+  for (const { script, exitCode, output: lines } of tutorialSteps().slice(1)) {
+    const { code, output } = await hosts.type('anna', script);
+    process.stdout.write(output);
+    expect(code, output).toBe(exitCode);
+    if (script.startsWith('stellwerk setup')) continue;
+    for (const line of lines) expect(output.replace(addressOf('laptop'), '10.78.0.2')).toMatch(linePattern(line));
+  }
 }
 
 /** Each key is a part of exactly one block of its guide. */
@@ -162,6 +179,8 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
         await aside(hosts, `${place('wiki/cache-data', 'web3')}\n${place('shop/db-17', 'web3')}`);
         await orders(101, 'add')(hosts);
         await untilCopied();
+        // After the move, the database fails over only once it has a receiver again.
+        await waitFor(hosts, `stellwerk status shop --json | grep -E '"state": ?"synchronous"'`);
         await hosts.cutPower('web3');
         await waitFor(hosts, `grep '^ntfy.*web3.*wiki' ${receivedFile}`);
       },
@@ -246,6 +265,7 @@ export const story: Readonly<Record<Guide, Readonly<Record<string, Scene>>>> = {
       async after(hosts) {
         for (const name of servers) expect(await hosts.machine(name).must('stellwerk --version')).toContain(newer);
         await orders(105)(hosts);
+        await expectNotes(hosts);
       },
     },
     'apps outdated': {

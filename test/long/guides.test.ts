@@ -1,19 +1,21 @@
-// Follows the guides as one story, on hosts with the installed package. The images have the programs of this host, so
-// `postgres:17` and `postgres:18` are the same server. The hosts have no package mirror, so apt finds no upgrades.
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+// Follows the tutorial and the guides as one story, on a cluster that was upgraded from the last release. The images have
+// the programs of this host, so `postgres:17` and `postgres:18` are the same server. The hosts have no package mirror, so
+// apt finds no upgrades.
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { cannotBoot } from '../packages/booted.ts';
 import { postgresVersion } from '../soak/apps/project.ts';
 import { missingPrograms, skipped } from '../support/skipped.ts';
 import { story } from '../support/story.ts';
+import { commitObstacle } from '../system/upgrade/released.ts';
 import { GuideHosts, stepTimeoutMs } from './guides-hosts.ts';
 import { guideSteps, guides } from './guides-steps.ts';
-import { begin, runStep, sceneOf, story as scenesByGuide } from './guides-story.ts';
+import { begin, followTutorial, runStep, sceneOf, story as scenesByGuide } from './guides-story.ts';
 
 const title = 'the commands of the guides';
 const reason =
   cannotBoot() ??
   missingPrograms('busybox', 'git', 'ip', 'keepalived', 'mke2fs', 'redis-server') ??
-  (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : null);
+  (postgresVersion() === null ? 'PostgreSQL is missing (apt-get install postgresql)' : commitObstacle());
 
 it.each(guides)('%s.md has one block for each scene of the story, in order', (guide) => {
   const scenes = Object.values(scenesByGuide[guide]);
@@ -30,9 +32,15 @@ describe.skipIf(skipped(reason === null, title, reason ?? ''))(title, { timeout:
     hosts = new GuideHosts();
     await begin(hosts);
   }, stepTimeoutMs);
+  afterEach(async ({ task }) => {
+    if (task.result?.state !== 'fail') return;
+    process.stdout.write((await hosts.type('anna', 'cd; stellwerk status --all || true; stellwerk events')).output);
+  }, stepTimeoutMs);
   afterAll(() => hosts?.stop(), stepTimeoutMs);
 
   const addStep = story();
+
+  addStep('tutorial.md', () => followTutorial(hosts));
 
   for (const guide of guides) {
     for (const [index, step] of guideSteps(guide).entries()) {
