@@ -533,6 +533,38 @@ describe('a holder that cannot rule out a reset', () => {
     await until(cluster, () => home.holds('data'));
   });
 
+  it('reports the returning copy only if the folder lacks its writes, and then together with its set', async () => {
+    const { cluster, home, copy, report, boot } = await withoutCopy();
+    const { id, generation } = identity(cluster);
+    await report({ history: { generation, number: 6, branches }, verdicts: boot({ number: 6, branches }).verdicts });
+    const atMs = cluster.nowMs;
+    await move(cluster, { host: home.name, data: 'copy' });
+    await until(cluster, () => home.holds('data') && !identity(cluster).claim);
+    const held = (number: number) => ({
+      snapshots: [
+        {
+          id: `s${number}`,
+          atMs,
+          volume: { id, generation },
+          lineage: { number, branches },
+          holds: ['copy 1'],
+          marks: [],
+        },
+      ],
+    });
+    expect(missedCopies(cluster.state, copy.id, { 'shop/data': held(6) } as never)).toEqual([]);
+
+    const state = structuredClone(cluster.state);
+    Object.assign(state.apps.shop!.volumes, { idle: home.name });
+    Object.assign(state.apps.shop!.identities!, { idle: identity(cluster) });
+    expect(missedCopies(state, copy.id, { 'shop/data': held(7), 'shop/idle': held(2) } as never)).toMatchObject([
+      { snapshot: 's7', fork: { snapshot: 'none' } },
+      { snapshot: 's2', fork: { snapshot: 's2' } },
+    ]);
+    copy.link = 'up';
+    await until(cluster, () => identity(cluster).missed_copies === undefined);
+  });
+
   it('continues with its folder on request', async () => {
     const { cluster, home, report, boot } = await withoutCopy();
     await report({ verdicts: boot({ number: 6, branches }).verdicts });

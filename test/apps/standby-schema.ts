@@ -17,8 +17,7 @@ import { list, number, oneOf, optional, record, table, text } from './strict-sch
 
 const identity = { id: text, generation: number };
 const fork = { snapshot: text, at: number, up_to: optional(number) };
-export const gapRecord = record<Gap>({ ...fork, until: number, generation: optional(number) });
-const gap = optional(gapRecord);
+const gap = optional(record<Gap>({ ...fork, until: number, generation: optional(number) }));
 
 export const forkRecord = record<Fork>(fork);
 

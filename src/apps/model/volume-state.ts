@@ -57,7 +57,7 @@
 import type { Cause } from '../../base/codes.ts';
 import type { VolumeIdentity } from '../../lithos/volumes/record.ts';
 import type { LogBasis, LogReplay, LogState } from './durability.ts';
-import type { Branch } from './lineage.ts';
+import type { Branch, Lineage } from './lineage.ts';
 import type { Mark } from './mark.ts';
 
 /**
@@ -155,8 +155,8 @@ export interface VolumeState extends VolumeIdentity {
   readonly gap?: Fork;
   /** The generation that began with `gap`, if that is not the present one. */
   readonly gap_generation?: number;
-  /** By id: the hosts that had a copy, but were lost when the volume continued without its folder. */
-  readonly missed_copies?: Readonly<Record<string, Gap>>;
+  /** By name: the hosts whose copy did not answer when the volume continued without its folder. */
+  readonly missed_copies?: Readonly<Record<string, MissedCopy>>;
   /** By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark. */
   readonly unstopped?: Readonly<Record<string, Mark>>;
   /** The move with its data that is under way. */
@@ -197,6 +197,12 @@ export interface Gap extends Fork {
   readonly until: number;
   /** Copies of later generations are not concerned. */
   readonly generation?: number;
+}
+
+export interface MissedCopy extends Gap {
+  readonly generation: number;
+  /** Of the last snapshot of that generation on the host where the volume has continued, which has all its ancestors' writes. */
+  readonly lineage?: Lineage;
 }
 
 /** Where the programs of a lost volume could continue. */

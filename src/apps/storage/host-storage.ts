@@ -17,7 +17,7 @@ import { containersOf } from './model/users.ts';
 import { isPremature, lastRemovalOf, orderProblem, ownOrders } from './order-plan.ts';
 import { appOf } from './pool/context.ts';
 import { canAsk, historyOf, type Inquiry, mayStart, preparationMs, verdictsOn } from './replication/boot-check.ts';
-import { leftSpares, missedCopies } from './replication/left-copies.ts';
+import { leftSpares, missedCopies, ofSameApp } from './replication/left-copies.ts';
 import type { Order } from './replication/orders.ts';
 import { cleanupOf, dueOrders, identityAt } from './replication/plan.ts';
 import type { Sender } from './replication/sender/shell.ts';
@@ -188,7 +188,7 @@ export class HostStorage {
 
   async #tend(state: AppsState | null, volume: string, kept: KeptVolume, all: KeeperList['volumes']): Promise<void> {
     const { keeper, hostId } = this.#options;
-    const ofApp = Object.fromEntries(Object.entries(all).filter(([other]) => appOf(other) === appOf(volume)));
+    const ofApp = ofSameApp(all, volume);
     const left = [...leftSpares(state, hostId, ofApp), ...missedCopies(state, hostId, ofApp)];
     for (const each of left) if (each.volume === volume) await keeper.markDiverged(volume, each.snapshot, each.fork);
     // The next list has the marks of all volumes of the app.

@@ -98,11 +98,52 @@ function stored.note_fork(round, identity, before, up_to)
   identity.forks[before.host_id] = { snapshot = identity.snapshot, at = round.now, up_to = up_to }
 end
 
+--- Nobody could choose a copy that did not answer, so its host must report its later writes when it does.
+---@param round Round
+---@param app AppState
+---@param name string
+---@param before VolumeState
+---@param up_to number? The new generation has the writes until then.
+function stored.note_missed(round, app, name, before, up_to)
+  local identity = app.identities[name]
+  local history = identity.host_id == before.host_id and stored.on(round:host(identity.host), app, name).history or {}
+  local is_known = history.number and history.generation == before.generation
+  local missed = identity.missed_copies or {}
+  for other, state in pairs(before.copies or {}) do
+    local host = round:host(other)
+    if state ~= 'new' and (before.unchecked or not (host.alive and stored.keeper(host))) then
+      -- With an earlier entry, that host still has the copy from before the earlier gap.
+      missed[other] = missed[other] or {
+        snapshot = identity.snapshot or 'none', at = round.now, up_to = up_to, ['until'] = round.now, generation = before.generation,
+        lineage = is_known and { number = history.number, branches = history.branches } or nil,
+      }
+    end
+  end
+  identity.missed_copies = next(missed) and missed or nil
+end
+
+--- A host gives up such a copy only after it has looked at the entry.
+---@param round Round
+---@param app AppState
+---@param name string
+---@param identity VolumeState
+local function forget_missed(round, app, name, identity)
+  local missed = {}
+  for other, gap in pairs(identity.missed_copies or {}) do
+    local host = round:host(other)
+    local is_open = not (host.alive and stored.keeper(host)) or stored.is_unmounted(host)
+    for _, replica in ipairs(stored.on(host, app, name).replicas or {}) do is_open = is_open or replica.generation <= gap.generation end
+    missed[other] = is_open and gap or nil
+  end
+  identity.missed_copies = next(missed) and missed or nil
+end
+
 ---@param round Round
 ---@param app AppState
 ---@param name string
 ---@param identity VolumeState
 function stored.observe(round, app, name, identity)
+  forget_missed(round, app, name, identity)
   local home = round:host(identity.host)
   local keeper = stored.keeper(home)
   if keeper and not identity.claim then

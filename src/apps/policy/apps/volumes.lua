@@ -67,22 +67,13 @@ function volumes.new_id(round) return ('%x-%08x'):format(round.now // 1, math.ra
 ---@param up_to number? The new generation has the writes until then.
 function volumes.note_gap(round, app, name, before, up_to)
   local identity, paired = app.identities[name], app.standby and app.standby.volumes[name] or {}
-  local taken_up_to = up_to
+  stored.note_missed(round, app, name, before, up_to)
   -- A standby that has missed a generation still has its copy from before the earlier gap.
   if before.gap and not (paired.current and paired.generation == before.generation) then
     up_to = up_to and before.gap.up_to and math.min(up_to, before.gap.up_to)
   end
   identity.gap = { snapshot = identity.snapshot or 'none', at = round.now, up_to = up_to }
   identity.gap_generation = nil
-  -- Nobody could choose the copy of a lost host, so that host must report its writes when it returns.
-  for other, state in pairs(before.copies or {}) do
-    local id = (round.state.hosts[other] or {}).id
-    if id and state ~= 'new' and not round:host(other).alive then
-      identity.missed_copies = identity.missed_copies or {}
-      identity.missed_copies[id] =
-        { snapshot = identity.gap.snapshot, at = round.now, up_to = taken_up_to, ['until'] = round.now, generation = before.generation }
-    end
-  end
 end
 
 --- Makes the folder on `host` the next generation of the volume. All other folders become outdated.

@@ -891,6 +891,12 @@
 --- For those of `formers` that were out of reach when the volume continued without them.
 ---@field forks? table<string, Fork>
 
+---@class Lineage
+--- Counts the snapshots of the generation. A reset repeats numbers, but on another branch.
+---@field number number
+--- Oldest first. The last is that of the snapshot.
+---@field branches Branch[]
+
 --- A host's share of the load of a process. The hosts keep the past, so that a new leader knows it at once.
 ---@class Load
 --- The mean of the last seconds.
@@ -1020,6 +1026,12 @@
 ---@class Misfit
 ---@field code 'missing-extension'|'other-collation'
 ---@field text string
+
+---@class MissedCopy: Gap
+--- Copies of later generations are not concerned.
+---@field generation number
+--- Of the last snapshot of that generation on the host where the volume has continued, which has all its ancestors' writes.
+---@field lineage? Lineage
 
 --- All volumes of one move have the same value.
 ---@class MoveState
@@ -2005,8 +2017,8 @@
 ---@field gap? Fork
 --- The generation that began with `gap`, if that is not the present one.
 ---@field gap_generation? number
---- By id: the hosts that had a copy, but were lost when the volume continued without its folder.
----@field missed_copies? table<string, Gap>
+--- By name: the hosts whose copy did not answer when the volume continued without its folder.
+---@field missed_copies? table<string, MissedCopy>
 --- By name: the lost hosts that had the volume without a lease. Their programs run until they have this mark.
 ---@field unstopped? table<string, Mark>
 --- The move with its data that is under way.

@@ -4,7 +4,7 @@ import { ownEntry } from '../../../base/own-entry.ts';
 import type { BackupsView } from '../../../features/backups/model/api.ts';
 import type { IdleVolumeView, StorageView } from '../../model/api.ts';
 import { type AppState, type AppsState, identityOf, isExcludedFromBackups, specOf } from '../../model/state.ts';
-import type { VolumeState } from '../../model/volume-state.ts';
+import type { CopyState, VolumeState } from '../../model/volume-state.ts';
 import type { VolumesView, VolumeView } from './view.ts';
 
 /** What is known besides the state of the app. An absent field means unknown. */
@@ -87,6 +87,7 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   const copies = soundCopies(situation).map((way) => withUncopied(way, situation));
   const lossy = [
     ...copies.filter(({ kind }) => kind !== 'copy'),
+    ...absentCopies(situation, 'behind'),
     ...folders(situation),
     ...damagedCopies(situation).map((way) => withUncopied(way, situation)),
     ...snapshots(situation, copies),
@@ -94,9 +95,13 @@ export function waysOut(loss: Loss, evidence: Evidence): readonly Way[] {
   ];
   // The time of a current copy is that of the last write, so the later backup of an idle volume has no more data.
   const current = copies.filter(({ kind }) => kind === 'copy');
-  return [original(situation), ...current, ...absentCopies(situation), ...newestFirst(lossy), ...empty(situation)].map(
-    (way) => withObstacle(way, situation),
-  );
+  return [
+    original(situation),
+    ...current,
+    ...absentCopies(situation, 'current'),
+    ...newestFirst(lossy),
+    ...empty(situation),
+  ].map((way) => withObstacle(way, situation));
 }
 
 /** The folder is usually current, so no older data is offered. */
@@ -248,9 +253,9 @@ function soundCopies(situation: Situation): readonly Way[] {
 }
 
 /** Such a host may never return, so the other ways are offered too. */
-function absentCopies(situation: Situation): readonly Way[] {
+function absentCopies(situation: Situation, wanted: CopyState): readonly Way[] {
   return Object.entries(situation.identity.copies ?? {}).flatMap(([host, state]): readonly Way[] =>
-    state !== 'new' && ownEntry(situation.hosts, host)?.lost !== undefined
+    state === wanted && ownEntry(situation.hosts, host)?.lost !== undefined
       ? [{ kind: 'absent-copy', host, upToMs: copiedUpTo(situation, host) ?? null, command: null, isUncertain: true }]
       : [],
   );

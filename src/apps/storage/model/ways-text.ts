@@ -41,7 +41,7 @@ function wayAdvice(way: Way): Advice {
     case 'copy':
       return advice`To continue from its copy on ${host}${source}${wholeApp ? `, together with the other lost volumes of ${wholeApp}` : ''}: ${run}`;
     case 'absent-copy':
-      return `To continue from its copy on ${host}${time}, bring ${host} back, and look at the status again`;
+      return `To continue from its copy on ${host}${upToMs === null ? source : time}, bring ${host} back, and look at the status again`;
     case 'older-copy':
       return advice`To continue from its copy on ${host}, which was behind${source}: ${run}`;
     case 'outdated-copy':

@@ -1,7 +1,9 @@
 // Finds the copies that have writes which their volume lacks, because it has gone back in time.
 import { groupBy } from '../../../base/group-by.ts';
-import { hasLeft, isOffBranches } from '../../model/lineage.ts';
+import { ownEntry } from '../../../base/own-entry.ts';
+import { hasLeft, includes, isOffBranches } from '../../model/lineage.ts';
 import type { AppsState } from '../../model/state.ts';
+import type { MissedCopy } from '../../model/volume-state.ts';
 import { forkPointOf, isInGap } from '../model/diverged.ts';
 import type { ForkPoint, KeeperList, Snapshot } from '../model/keeper-api.ts';
 import { replicasOf } from '../model/replicas.ts';
@@ -66,13 +68,33 @@ export function leftSpares(state: AppsState | null, hostId: string, kept: Kept):
   return [...groupBy(compared, ({ volume }) => appOf(volume)).values()].flatMap((all) => unmarkedOf(all, kept));
 }
 
-/** Those that the volume has continued without while this host was lost. A later generation says nothing about them. */
+function isMissed(copy: Snapshot, gap: MissedCopy): boolean {
+  const own = copy.volume?.generation === gap.generation ? copy.lineage : undefined;
+  const isAncestor =
+    own && gap.lineage && includes(gap.lineage, { number: own.number, branch: own.branches.at(-1)?.id ?? '' });
+  // With its mark, it is still the reason to mark the copies of the same moment.
+  return !isAncestor && isInGap({ ...copy, marks: [] }, gap);
+}
+
+/** Those that the volumes of one app have continued without while this host did not answer. */
 export function missedCopies(state: AppsState | null, hostId: string, kept: Kept): readonly LeftCopy[] {
-  return Object.entries(kept).flatMap(([volume, { snapshots }]) => {
-    const gap = identityAt(state, volume)?.missed_copies?.[hostId];
-    if (gap === undefined) return [];
-    return snapshots.flatMap((copy) =>
-      isInGap(copy, gap) ? { volume, snapshot: copy.id, fork: forkPointOf(gap) } : [],
-    );
+  const copies = Object.entries(kept).flatMap(([volume, { snapshots }]) =>
+    Object.entries(identityAt(state, volume)?.missed_copies ?? {})
+      .filter(([host]) => ownEntry(state?.hosts, host)?.id === hostId)
+      .flatMap(([, gap]) =>
+        snapshots.flatMap((copy) => replicasOf([copy]).map(({ at }) => ({ volume, gap, copy, at }))),
+      ),
+  );
+  const missed = copies.filter(({ copy, gap }) => isMissed(copy, gap));
+  return copies.flatMap((each) => {
+    const { volume, gap, copy, at } = each;
+    const isDue = missed.some((other) => other.at === at && other.gap.at === gap.at);
+    if (!isDue || copy.marks.some(({ reason }) => reason === 'diverged')) return [];
+    const fork = forkPointOf(missed.includes(each) ? gap : { ...gap, snapshot: copy.id });
+    return [{ volume, snapshot: copy.id, fork }];
   });
+}
+
+export function ofSameApp(kept: Kept, volume: string): Kept {
+  return Object.fromEntries(Object.entries(kept).filter(([other]) => appOf(other) === appOf(volume)));
 }

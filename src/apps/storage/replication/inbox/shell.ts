@@ -13,7 +13,7 @@ import { filesText } from '../../model/damage-view.ts';
 import { type DamagedFile, type Keeper, KeeperError } from '../../model/keeper-api.ts';
 import type { ReplicationClock } from '../clock.ts';
 import { type Check, type ChunkRequest, replicationContract as contract, type Offer, type Part } from '../contract.ts';
-import { isAheadOf, leftCopies, missedCopies } from '../left-copies.ts';
+import { isAheadOf, leftCopies, missedCopies, ofSameApp } from '../left-copies.ts';
 import { awaitedIdentity, checkOf, holds } from '../plan.ts';
 import {
   aheadStatus,
@@ -160,7 +160,7 @@ export class Inbox {
     };
     if (contents.isUnused && isAheadOf(parts, kept)) throw new CopyAhead('the copy has writes that the holder lacks');
     check();
-    const left = [...leftCopies(parts, kept), ...missedCopies(state(), hostId, kept)];
+    const left = [...leftCopies(parts, kept), ...missedCopies(state(), hostId, ofSameApp(kept, volumes[0] ?? ''))];
     for (const { volume, snapshot, fork } of left) await keeper.markDiverged(volume, snapshot, fork);
     const receive = async (part: Part, parent?: string): Promise<void> => {
       await this.#receive(addr, ticket, part, parent, signal);
