@@ -347,14 +347,18 @@ describe('a rollback with data', () => {
     );
   });
 
-  async function afterFailedSnapshot(more: object, wishes: object = {}) {
+  async function afterFailedSnapshot(
+    more: object,
+    wishes: object = {},
+    answer: object = { failure: 'the pool is full' },
+  ) {
     const { cluster, home } = await clusterWith();
     cluster.agentless.add(home);
     await cluster.round({ ...cluster.upload(releaseFrom({ db: ['data'], web: [] }, 'second', more)), ...wishes });
     await cluster.pass(3);
     expect(Object.values(cluster.app!.instances).map(({ process }) => process)).not.toContain('prepare');
     home.pool!.reports.set('data', {
-      saved: { label: cluster.app!.updates[0]!.saving!.label, failure: 'the pool is full' },
+      saved: { label: cluster.app!.updates[0]!.saving!.label, ...answer },
     });
     await until(cluster, () => cluster.app?.updates[0]?.outcome !== 'running');
     return cluster;
@@ -368,6 +372,11 @@ describe('a rollback with data', () => {
     const failure = { text: expect.stringMatching(/the pool is full.*add --allow-failed-snapshot/) };
     expect(app).toMatchObject({ release: 1, runs: 0, updates: { 0: { outcome: 'failed', failure } } });
     expect(Object.values(app!.instances).filter(({ release }) => release !== 1)).toEqual([]);
+  });
+
+  it('needs no snapshot of a volume with which no program has started', async () => {
+    const { app } = await afterFailedSnapshot(migration, {}, { is_unused: true });
+    expect([app?.updates[0]?.outcome, app?.updates[0]?.unsaved]).toEqual(['done', undefined]);
   });
 
   it('is refused after a failed snapshot that the user has allowed, which the update shows', async () => {

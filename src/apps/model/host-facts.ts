@@ -138,8 +138,10 @@ export interface StoredFacts {
     | undefined;
   /** The last volume that was removed under this name, while its snapshots are kept. */
   readonly removed?: { readonly at: number; readonly id?: string; readonly generation?: number } | undefined;
-  /** The answer to `saving` of an update. */
-  readonly saved?: { readonly label: string; readonly snapshot?: string; readonly failure?: string } | undefined;
+  /** The answer to `saving` of an update. `is_unused`: the volume has no folder, and so nothing to save. */
+  readonly saved?:
+    | { readonly label: string; readonly snapshot?: string; readonly failure?: string; readonly is_unused?: true }
+    | undefined;
   /** The end of this host's work for a phase of a move. */
   readonly sent?: SentFacts | undefined;
   /** Why the keeper does not promote this generation. */

@@ -173,6 +173,8 @@ export class HostStorage {
         } catch (error) {
           // One volume must not cost the others their snapshots.
           if (set.length > 1) for (const volume of set) await take([volume]);
+          else if (error instanceof KeeperError && error.code === 'missing')
+            saved.set(set[0] as string, { label, is_unused: true });
           else saved.set(set[0] as string, { label, failure: errorText(error) });
         }
       };
@@ -226,11 +228,13 @@ export class HostStorage {
       };
       return [volume, facts];
     });
+    // The keeper lists no volume without a folder.
+    const unlisted = [...this.#saved].map(([volume, saved]) => [volume, { snapshots: '', saved }]);
     const orders = this.#orders.reports(state(), { volumes });
     return {
       obstacle: pool.obstacle ?? undefined,
       unmounted: pool.unmounted !== undefined || undefined,
-      volumes: Object.fromEntries(entries),
+      volumes: Object.fromEntries([...unlisted, ...entries]),
       // Only a leader of the preceding release reads it.
       verifies: true,
       orders,

@@ -265,6 +265,24 @@ describe.skipIf(noCluster)('on one host', slow, () => {
       expect(await output('two', 'deploy')).toContain('Nothing has changed');
     });
 
+    it('is deployed after a first release that has failed before a service with a volume could start', async () => {
+      const deploy = (command: readonly string[]) => {
+        const services = {
+          web: { ...service('repaired', 8001), volumes: ['data:/data'], depends_on: ['base'] },
+          base: { image: 'busybox:stable', command, init: true },
+        };
+        ensureText(path('repaired', 'compose.yaml'), JSON.stringify({ services, volumes: { data: {} } }));
+        ensureText(
+          path('repaired', 'stellwerk.yaml'),
+          `${quick}\nprocesses: {base: {${quick}, check: tcp, port: 8080}}`,
+        );
+        return run('repaired', 'deploy');
+      };
+      expect(await deploy(['sh', '-c', 'exit 3'])).toMatchObject({ code: 1 });
+      expect(await deploy(server('base'))).toMatchObject({ code: 0 });
+      expect(await page('repaired')).toBe('repaired\n');
+    });
+
     it('keeps its host name and its data, gets its edits, and knows its address, as under Docker', async () => {
       const script = `wget -qO /dev/null http://search:7700/; echo $$BASE $$(hostname) $$(cat /site/note) >> /db/index.html
 exec httpd -f -p 8080 -h /db`;

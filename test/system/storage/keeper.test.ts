@@ -181,6 +181,7 @@ describe.skipIf(skipped(obstacle === null, 'the keeper', obstacle ?? ''))('the k
     });
     await storage.pass();
     expect(storage.facts?.volumes['blog/posts']?.saved).toEqual({ label: 'r2', snapshot: expect.any(String) });
+    expect(storage.facts?.volumes['blog/unused']?.saved).toEqual({ label: 'r2', is_unused: true });
   });
 
   it('sends changes to a host with other ids, and back after a move', async () => {

@@ -76,11 +76,12 @@ end
 ---@param name string
 ---@return string? snapshot
 ---@return string? failure
+---@return boolean? is_unused No program has started with it, so it has no data.
 local function outcome(round, app, update, name)
   local identity = app.identities[name]
   if is_lost(round, identity) then return nil, 'it is lost' end
   local saved = stored.on(round:host(identity.host), app, name).saved
-  if saved and saved.label == update.saving.label then return saved.snapshot, saved.failure end
+  if saved and saved.label == update.saving.label then return saved.snapshot, saved.failure, saved.is_unused end
   return nil, round:reached(update.entered + wait_ms) and ('%s has not answered within a minute'):format(identity.host) or nil
 end
 
@@ -94,8 +95,8 @@ end
 function saving.step(round, app, update)
   local snapshots, texts = {}, {}
   for _, name in ipairs(update.saving.volumes) do
-    local snapshot, failure = outcome(round, app, update, name)
-    if not snapshot and not failure then return ('waits for a snapshot of "%s"'):format(name), false end
+    local snapshot, failure, is_unused = outcome(round, app, update, name)
+    if not (snapshot or failure or is_unused) then return ('waits for a snapshot of "%s"'):format(name), false end
     if failure and update.saving.required and not is_lost(round, app.identities[name]) then
       update.saving = nil
       local text = 'no snapshot of "%s": %s. The data is unchanged. Free space (see stellwerk hosts disk), or deploy without that way back: add %s'

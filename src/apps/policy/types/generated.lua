@@ -1725,7 +1725,7 @@
 ---@field history? StoredFacts.history
 --- The last volume that was removed under this name, while its snapshots are kept.
 ---@field removed? StoredFacts.removed
---- The answer to `saving` of an update.
+--- The answer to `saving` of an update. `is_unused`: the volume has no folder, and so nothing to save.
 ---@field saved? StoredFacts.saved
 --- The end of this host's work for a phase of a move.
 ---@field sent? SentFacts
@@ -1750,6 +1750,7 @@
 ---@field label string
 ---@field snapshot? string
 ---@field failure? string
+---@field is_unused? true
 
 ---@class SwitchState
 --- Identifies it in the reports of the holders.
