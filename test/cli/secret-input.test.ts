@@ -25,8 +25,8 @@ test('reads the UTF-16 of Windows programs', () => {
 });
 
 test.each([
-  ['hunter2\n', ', line 1: expected NAME=VALUE'],
-  ['A=1\n\nB-C=2\n', ', line 3: expected NAME=VALUE'],
+  ['hunter2\n', ', line 1: expected NAME=VALUE, with only letters, digits and _ in the name'],
+  ['A=1\n\nB-C=2\n', ', line 3: expected NAME=VALUE, with only letters, digits and _ in the name'],
   ['A=1\nB="open\nC=3\n', ', line 2: the quote is not closed'],
   ['A="x"y\n', ', line 1: text follows the closing quote'],
   ['dGVzdA==\n', ' has a single value instead of NAME=VALUE lines'],

@@ -40,7 +40,7 @@ function parseDotenv(given: string): Dotenv {
   while (at < text.length) {
     if (take(blank) !== null) continue;
     const name = take(assignment)?.[1];
-    if (name === undefined) return mistake('expected NAME=VALUE');
+    if (name === undefined) return mistake('expected NAME=VALUE, with only letters, digits and _ in the name');
     if (peek(quote) === null) {
       values.set(name, (take(restOfLine)?.[0] ?? '').replace(/[ \t]#.*/s, '').trim());
       continue;
