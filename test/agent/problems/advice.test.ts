@@ -32,7 +32,7 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<typeof p
   'standby-both': [{ app: 'shop', site: 'ams' }],
   'standby-ahead': [{ app: 'shop', site: 'ams' }],
   'standby-handover': [{ app: 'shop', site: 'ams' }],
-  'node-gone': [{ host: 'web2' }, { host: 'web2', hasVolumes: true }],
+  'node-gone': [{ host: 'web2' }, { host: 'web2', hasVolumes: true }, { host: 'web2', isPlanned: true }],
   'version-difference': [{ of: 'tree' }, { of: 'hosts' }],
   'host-fault': [{ fix: 'boot another kernel', stopsApps: true }],
   'disk-full': [true, false].map((hasVolumes) => ({ isNearlyEmpty: true, hasVolumes })),
