@@ -13,6 +13,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -137,6 +138,16 @@ describe('a backup', () => {
       '/etc/tokens',
     ]);
     expect(readdirSync(dir)).toEqual(['backup', 'old']);
+  });
+
+  test('restores the modification times of files and folders', async () => {
+    const old = host('old', { 'srv/db/uploads/ä.txt': 'rows' });
+    const paths = ['srv/db/uploads/ä.txt', 'srv/db/uploads', 'srv/db'];
+    for (const path of paths) utimesSync(join(old, path), 1_600_000_000, 1_600_000_000);
+    await save(old, null, ['/srv/db']);
+    const base = put('new', { 'etc/machine-id': own });
+    await restore(base);
+    for (const path of paths) expect(statSync(join(base, path)).mtimeMs, path).toBe(1_600_000_000_000);
   });
 
   test('restores an empty host: contents, modes and links', async () => {

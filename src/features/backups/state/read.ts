@@ -1,11 +1,21 @@
 import { createHash } from 'node:crypto';
-import { chmodSync, chownSync, createReadStream, createWriteStream, lchownSync, mkdirSync, symlinkSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  createReadStream,
+  createWriteStream,
+  lchownSync,
+  lutimesSync,
+  mkdirSync,
+  symlinkSync,
+} from 'node:fs';
 import { open } from 'node:fs/promises';
 import { Readable, type Transform, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { isSubvolume } from '../../../lithos/volumes/pool.ts';
+import { certificatesFolder } from './certificates.ts';
 import { decrypting, isEncrypted } from './cipher.ts';
 import type { Names } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, readManifest } from './manifest.ts';
@@ -24,8 +34,9 @@ export async function needsPassphrase(file: string): Promise<boolean> {
 
 type Take = (name: string, content: Readable) => Promise<void>;
 
-/** Calls `take` for each file of the archive. `take` must read it to the end. */
-async function eachFile(file: string, passphrase: string | null, take: Take): Promise<void> {
+/** Calls `take` for each file of the archive. `take` must read it to the end. Returns the modification times by path. */
+async function eachFile(file: string, passphrase: string | null, take: Take): Promise<ReadonlyMap<string, Date>> {
+  const times = new Map<string, Date>();
   const unpack = extract();
   const source = createReadStream(file);
   const steps: Transform[] = [...(passphrase === null ? [] : [decrypting(passphrase)]), createGunzip()];
@@ -36,7 +47,9 @@ async function eachFile(file: string, passphrase: string | null, take: Take): Pr
   });
   try {
     for await (const entry of unpack) {
-      if (entry.header.type === 'file') await take(entry.header.name, Readable.from(entry));
+      const { name, mtime } = entry.header;
+      if (mtime) times.set(`/${name.replace(/\/$/, '')}`, mtime);
+      if (entry.header.type === 'file') await take(name, Readable.from(entry));
       else entry.resume();
     }
   } catch (error) {
@@ -44,6 +57,7 @@ async function eachFile(file: string, passphrase: string | null, take: Take): Pr
   }
   await feeding;
   if (cause !== null) throw cause as Error;
+  return times;
 }
 
 /** Reads the whole backup and compares it with its manifest. Throws an Error that says what is wrong. */
@@ -118,7 +132,7 @@ export async function unpackBackup({
     // The caller may have created the top folder as a subvolume.
     if (entry.kind === 'folder' && !isSubvolume(place)) mkdirSync(place, { mode: 0o700 });
   }
-  await eachFile(file, passphrase, async (name, content) => {
+  const times = await eachFile(file, passphrase, async (name, content) => {
     const found = wanted.get(`/${name}`);
     const sha256 = found?.entry.kind === 'file' ? found.entry.sha256 : null;
     if (found === undefined || sha256 === null) {
@@ -136,6 +150,9 @@ export async function unpackBackup({
     const uid = (entry.owner === null ? null : users.idOf(entry.owner)) ?? entry.uid;
     const gid = (entry.group === null ? null : groups.idOf(entry.group)) ?? entry.gid;
     const isRoot = process.getuid?.() === 0;
+    // The agent deletes an old key that no record names, and the records may arrive later.
+    const time = isBelow(entry.path, certificatesFolder) ? undefined : times.get(entry.path);
+    if (time !== undefined) lutimesSync(place, time, time);
     if (entry.kind === 'link') {
       if (isRoot) lchownSync(place, uid, gid);
       continue;

@@ -96,5 +96,8 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
     ...lines,
     `This is another machine than ${manifest.hostname}, so it joins the cluster as a new host. If "stellwerk status" reports the former one as gone, run: stellwerk hosts remove ${manifest.machineId ?? manifest.hostname}`,
     ...(ofOld.length === 0 ? [] : [`${agentConfigFile} is that of the other machine. Check: ${ofOld.join(', ')}`]),
+    ...(ofOld.includes('host')
+      ? ['With another address, the agent starts only after: stellwerk setup --address IP']
+      : []),
   ];
 }
