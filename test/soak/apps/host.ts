@@ -97,7 +97,8 @@ export class SoakHost {
       if (!error.message.includes('No such file')) throw error;
     };
     await copy(`${this.#folder}/.`, image).catch(unlessGone);
-    await this.must(`fsfreeze --freeze ${volumesFolder}`);
+    // Without the pool, this would freeze the file system of the machine that runs the test.
+    await this.must(`findmnt --types btrfs --mountpoint ${volumesFolder}; fsfreeze --freeze ${volumesFolder}`);
     const pool = join(image, relative(this.#folder, this.poolFile));
     await copy(this.poolFile, pool).finally(() => this.must(`fsfreeze --unfreeze ${volumesFolder}`));
     // All hosts share one kernel, which would take the file for a further device of the original.
