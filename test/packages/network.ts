@@ -19,7 +19,11 @@ export function connectMachines(name: string, machines: readonly Booted[]): Mach
   const ip = (...words: readonly string[]): void => void execFileSync('ip', words);
   let links = 0;
   const ends = new Map<number, string>();
+  // The interface may be gone already.
+  const disconnect = (number: number): void =>
+    void spawnSync('ip', ['-n', name, 'link', 'del', ends.get(number) ?? '']);
   function connect({ pid }: Pick<Booted, 'pid'>, number: number): void {
+    if (ends.has(number)) disconnect(number);
     const end = `machine${++links}`;
     ends.set(number, end);
     // A replacement keeps the hardware address, so that the other machines reach it at once.
@@ -33,9 +37,6 @@ export function connectMachines(name: string, machines: readonly Booted[]): Mach
   }
   const plug = (number: number, isPlugged: boolean): void =>
     ip('-n', name, 'link', 'set', ends.get(number) ?? '', ...(isPlugged ? ['master', 'bridge'] : ['nomaster']));
-  // The interface may be gone already.
-  const disconnect = (number: number): void =>
-    void spawnSync('ip', ['-n', name, 'link', 'del', ends.get(number) ?? '']);
   ip('netns', 'add', name);
   ip('-n', name, 'link', 'add', 'bridge', 'type', 'bridge');
   ip('-n', name, 'link', 'set', 'bridge', 'up');
