@@ -58,7 +58,10 @@ export async function followAdvice(
     if (host === null) continue;
     operator.note({ advised: command, problem });
     const isConfirmed = advised.switchOff !== null && command.startsWith('stellwerk volumes move');
-    const { code, output } = await operator.shell(isConfirmed ? `${command} --host-is-off` : command, host);
+    // The operator has no terminal, and means what it runs.
+    const asks = /^stellwerk (?:volumes (?:move|remove|restore)|backups restore) /.test(command);
+    const line = `${command}${isConfirmed ? ' --host-is-off' : ''}${asks ? ' --yes' : ''}`;
+    const { code, output } = await operator.shell(line, host);
     const result = await resultOf(operator, advised, code, isAlone);
     operator.history.followed.push({ atMs, kind: problem.kind, command, result, output: output.slice(-400) });
   }
