@@ -186,9 +186,9 @@ export class Operator {
   }
 
   /** Deploys the serving shape of the ledger with these changes. */
-  async deploy(changes: Partial<Shape>): Promise<string> {
+  async deploy(changes: Partial<Shape>, options = ''): Promise<string> {
     writeLedger(this.projects, { ...(await this.shape()), ...changes });
-    return this.runIn('ledger', 'deploy');
+    return this.runIn('ledger', `deploy ${options}`.trim());
   }
 
   /** Derived from the cluster, because a fault leaves open whether a release has been taken back. */

@@ -112,6 +112,6 @@ export function advisedIn(status: StatusOutput): readonly Advised[] {
 
 /** The time up to which a volume has its data, as `move` prints it. */
 export function dataUpToIn(output: string): number | null {
-  const [, day, time] = /present at least up to (\S+) (\S+) UTC/.exec(output) ?? [];
+  const [, day, time] = /present (?:at least )?up to (\S+) (\S+) UTC/.exec(output) ?? [];
   return day === undefined ? null : Date.parse(`${day}T${time}Z`);
 }

@@ -111,7 +111,7 @@ async function leaveVolume(operator: Operator, { lastsMs }: Step, name: string |
   operator.withoutVolume.add(Math.max(...releases.map(({ number }) => number)) + 1);
   // The new database refuses the writes, so the release may fail its watch.
   operator.isDisturbed = true;
-  const output = await operator.deploy({ volume: name });
+  const output = await operator.deploy({ volume: name }, '--yes');
   operator.isDisturbed = false;
   await sleep(lastsMs / 2);
   await operator.run(`rollback ledger r${release}`);
