@@ -114,7 +114,7 @@ async function leaveVolume(operator: Operator, { lastsMs }: Step, name: string |
   const output = await operator.deploy({ volume: name }, '--yes');
   operator.isDisturbed = false;
   await sleep(lastsMs / 2);
-  await operator.run(`rollback ledger r${release}`);
+  await operator.run(`rollback ledger r${release} --yes`);
   // A restore of the app would include it.
   if (name !== null) await operator.run(`volumes remove ledger/${name} --yes`);
   if (!new RegExp(`^warning: .*\\b${volume}\\b`, 'm').test(output))
