@@ -1,9 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Composer } from 'yaml';
 import { readConfig } from '../../src/config/load.ts';
 import { formatProblem } from '../../src/config/problem.ts';
 import { list, mapping, optional, record, required } from '../../src/config/record.ts';
 import { integer, type Schema, text } from '../../src/config/schema.ts';
 import { tagged } from '../../src/config/tagged.ts';
+import { parseDocument } from '../../src/config/yaml-document.ts';
 
 // Files of the original tools extend YAML 1.2 or interpret it differently.
 
@@ -133,15 +135,18 @@ describe('encodings', () => {
 });
 
 describe('a damaged file', () => {
-  it('is read up to the hundredth problem', () => {
-    const size = 500_000;
-    for (const line of ['a: "b" c\n', '}']) {
-      const started = process.cpuUsage();
-      const problems = problemsOf(line.repeat(size / line.length));
-      const { user, system } = process.cpuUsage(started);
-      expect(problems.length).toBeGreaterThan(0);
-      expect(problems.length).toBeLessThanOrEqual(100);
-      expect((user + system) / 1e6).toBeLessThan(4);
-    }
-  }, 300_000);
+  it('is read up to the hundredth problem in a document', () => {
+    const damaged = (lines: number) => 'a: "b" c\n'.repeat(lines);
+    expect(problemsOf(damaged(5_000))).toHaveLength(100);
+    // The document exists only after its last line has been read.
+    expect([10, 5_000].map((lines) => parseDocument(damaged(lines), 'failsafe').root === null)).toEqual([false, true]);
+  });
+
+  it('is read up to the hundredth misplaced token', () => {
+    const next = vi.spyOn(Composer.prototype, 'next');
+    onTestFinished(() => next.mockRestore());
+    expect(problemsOf('}'.repeat(5_000))).toHaveLength(100);
+    expect(next.mock.calls.length).toBeGreaterThanOrEqual(100);
+    expect(next.mock.calls.length).toBeLessThan(500);
+  });
 });
