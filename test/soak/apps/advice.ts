@@ -59,7 +59,7 @@ export async function followAdvice(
     operator.note({ advised: command, problem });
     const isConfirmed = advised.switchOff !== null && command.startsWith('stellwerk volumes move');
     // The operator has no terminal, and means what it runs.
-    const asks = /^stellwerk (?:volumes (?:move|remove|restore)|backups restore) /.test(command);
+    const asks = /^stellwerk volumes (?:move|remove) /.test(command);
     const line = `${command}${isConfirmed ? ' --host-is-off' : ''}${asks ? ' --yes' : ''}`;
     const { code, output } = await operator.shell(line, host);
     const result = await resultOf(operator, advised, code, isAlone);
