@@ -106,6 +106,7 @@ std::string_view encodeStatus(const Status& status, std::span<char, kStatusBytes
   out.raw(",\"exitCode\":").number(status.exitCode);
   out.raw(",\"signal\":").number(status.signal);
   out.raw(",\"killed\":").raw(status.killed ? "true" : "false");
+  out.raw(",\"stopped\":").raw(status.stopped ? "true" : "false");
   out.raw(",\"restarts\":").number(status.restarts);
   out.raw(",\"oomKills\":").number(status.oomKills);
   out.raw(",\"memoryPressure\":");

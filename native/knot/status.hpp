@@ -29,6 +29,7 @@ struct Status {
   std::uint64_t oomKills = 0; // in the container's cgroup, since the start
   std::string_view memoryPressure; // set at the end if oomKills is not 0: the `some` line of memory.pressure
   bool killed = false;             // the program did not end in time after its stop signal
+  bool stopped = false;            // it has got that signal, on request or at the end of a lease
 };
 
 // Large enough for every Status: escaping makes the texts of a Failure at most six times longer.

@@ -370,6 +370,7 @@ private:
     status_.exitCode = ending.exitCode;
     status_.signal = ending.signal;
     status_.killed = stop_.killed;
+    status_.stopped = stop_.termSeen;
     status_.oomKills = memory_.oomKills();
     if (status_.oomKills > 0) {
       status_.memoryPressure = memory_.pressure();

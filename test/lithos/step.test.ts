@@ -809,6 +809,15 @@ describe('a daemon with restart: on-failure', () => {
     expect(phaseAfter(restart, exit(0))).toBe('starting');
   });
 
+  it.each([0, 1])(
+    'has neither finished nor failed if its knot has stopped it, and it has exited with %d',
+    (exitCode) => {
+      const status = knotStatus({ phase: 'ended', exitCode, stopped: true });
+      const { state } = play(...runs, { kind: 'ended', name, status, nowMs: 5_000 });
+      expect(state.instances.get(name)).toMatchObject({ phase: 'starting', failing: null });
+    },
+  );
+
   it('starts again on request or with a new definition', () => {
     expect(phaseAfter(exit(0), restart)).toBe('starting');
     expect(phaseAfter(exit(0), load('b'))).toBe('starting');

@@ -18,7 +18,7 @@ TEST(Status, IsTheDocumentedJson) {
                          .memoryPressure = "some avg10=1.00"};
   EXPECT_EQ(encode(status), "{\"version\":1,\"phase\":\"ended\",\"knotPid\":1,\"knotStartTime\":2,\"pid\":3,"
                             "\"startTime\":4,\"startedAtMs\":5,\"endedAtMs\":6,\"exitCode\":7,\"signal\":null,"
-                            "\"killed\":false,\"restarts\":8,\"oomKills\":9,"
+                            "\"killed\":false,\"stopped\":false,\"restarts\":8,\"oomKills\":9,"
                             "\"memoryPressure\":\"some avg10=1.00\",\"failure\":null}\n");
 }
 

@@ -35,6 +35,8 @@ export const knotStatusFile = jsonFile(
     signal: orNull(integer),
     /** The program did not end in time after its stop signal. Absent: unknown. */
     killed: v.fallback(v.optional(v.boolean()), undefined),
+    /** The program has got that signal from the knot. Absent: unknown. */
+    stopped: v.fallback(v.optional(v.boolean()), undefined),
     failure: orNull(failure),
     /** Starts of the program in the same container. */
     restarts: integerOrZero,

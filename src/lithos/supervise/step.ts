@@ -384,8 +384,10 @@ function outOfMemory(state: State, name: string, kills: number, nowMs: number): 
 }
 
 function ended(state: State, name: string, status: KnotStatus | null, nowMs: number): Step {
-  const instance = state.instances.get(name);
-  if (instance === undefined) return done(state);
+  const known = state.instances.get(name);
+  if (known === undefined) return done(state);
+  // At the end of a lease, the knot stops the program by itself. The program has then neither failed nor finished.
+  const instance = status?.stopped ? { ...known, stopSentAtMs: known.stopSentAtMs ?? nowMs } : known;
   const told = endOf(status, status !== null && status.endedAtMs > 0 ? status.endedAtMs : nowMs);
   // The knot counts all kills of the run, also those that the container has survived.
   const isByRequest = instance.stopSentAtMs !== null && (status?.killed === true || !isBySigkill(told));

@@ -240,7 +240,7 @@ describe.skipIf(skipped(reason === null, 'copies of volumes', reason ?? ''))(
         return status().knotPid !== knotPid && status().phase === 'running';
       });
       await host.kill('tree');
-      await expect.poll(() => status().phase, patiently).toBe('ended');
+      await expect.poll(status, patiently).toMatchObject({ phase: 'ended', stopped: true });
       expect(readFileSync(host.path('log/stdio/app@ledger.log'), 'utf8')).toContain(
         'the lease of its volume has ended',
       );
