@@ -291,6 +291,41 @@ describe.skipIf(skipped(routerObstacle === null, 'the router', routerObstacle ??
     await host.serve({ sites });
   });
 
+  step('sends the range of a page without its extension, and of a file of another release', async () => {
+    const files = {
+      'c/about.html': 'about',
+      'c/both': 'both',
+      'c/both.html': 'page',
+      'b/next.css': 'next',
+      'a/old.css': 'former',
+      'a/old.html': 'gone',
+    };
+    for (const [name, text] of Object.entries(files))
+      host.put(`apps/ranged/${name.replace('/', '/www/')}`, text.padEnd(2_000));
+    const location = { app: 'ranged', limits };
+    await host.serve({
+      sites: { ...sites, 'ranged.test': site({ '/': location, '/v2': location }) },
+      files: {
+        ranged: ['c', 'b', 'a'].map((image) => ({
+          image,
+          static: { '/': '/www', '/v2': '/www' },
+          ...(image === 'a' && { former: true as const }),
+        })),
+      },
+    });
+    const gzip = { 'accept-encoding': 'gzip' };
+    for (const prefix of ['', 'v2/']) {
+      const get = (path: string, headers: object) =>
+        host.ask(`http://ranged.test/${prefix}${path}`, { headers: { ...gzip, ...headers } });
+      for (const [path, text] of Object.entries({ about: 'bou', both: 'oth', 'next.css': 'ext', 'old.css': 'orm' }))
+        expect(await get(path, { range: 'bytes=1-3' }), path).toMatchObject({ status: 206, text });
+      for (const path of ['about', 'next.css', 'old.css'])
+        expect((await get(path, {})).headers['content-encoding'], path).toBe('gzip');
+      for (const path of ['old.html', 'none']) expect((await get(path, { range: 'bytes=1-3' })).status, path).toBe(404);
+    }
+    await host.serve({ sites });
+  });
+
   step('keeps no former files after a purge, also without the image that serves', async () => {
     const files = (...all: readonly { readonly image: string; readonly purged?: true }[]) => {
       host.schedule({ files: { shop: all.map((each) => ({ ...each, static: { '/assets': '/work/dist' } })) } });
