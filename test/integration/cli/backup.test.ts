@@ -1,7 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
   existsSync,
+  linkSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -148,6 +150,20 @@ describe('a backup', () => {
     const base = put('new', { 'etc/machine-id': own });
     await restore(base);
     for (const path of paths) expect(statSync(join(base, path)).mtimeMs, path).toBe(1_600_000_000_000);
+  });
+
+  test('keeps hard links, also if their first name is not restored or has another destination', async () => {
+    const old = host('old', { 'srv/a/first': randomBytes(100_000).toString('hex'), 'srv/b/other': '' });
+    const paths = ['srv/a/first', 'srv/a/second', 'srv/b/third', 'srv/b/fourth'];
+    for (const path of paths.slice(1)) linkSync(join(old, 'srv/a/first'), join(old, path));
+    await save(old, null, ['/srv/a', '/srv/b']);
+    expect(statSync(file).size).toBeLessThan(200_000);
+    for (const only of [[], ['/srv/b']]) {
+      const base = put(`new${only.length}`, { 'etc/machine-id': own });
+      await restore(base, { only });
+      for (const path of paths.slice(only.length * 2))
+        expect([statSync(join(base, path)).nlink, text(base, path) === text(old, path)], path).toEqual([2, true]);
+    }
   });
 
   test('restores an empty host: contents, modes and links', async () => {

@@ -5,6 +5,7 @@ import {
   createReadStream,
   createWriteStream,
   lchownSync,
+  linkSync,
   lutimesSync,
   mkdirSync,
   symlinkSync,
@@ -14,6 +15,7 @@ import { Readable, type Transform, Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { extract } from 'tar-stream';
+import { groupBy } from '../../../base/group-by.ts';
 import { isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { certificatesFolder } from './certificates.ts';
 import { decrypting, isEncrypted } from './cipher.ts';
@@ -89,10 +91,11 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
     if (found.text === null) throw new Error('it has no manifest: it is incomplete, or not a Stellwerk backup');
     const manifest = readManifest(found.text);
     const files = manifest.entries.filter((entry) => entry.kind === 'file');
-    for (const { path, sha256 } of files) {
-      if (sums.get(path) !== sha256) throw new Error(`${path} is ${sums.has(path) ? 'damaged' : 'missing'}`);
+    for (const { path, sha256, sameAs = path } of files) {
+      if (sums.get(sameAs) !== sha256) throw new Error(`${path} is ${sums.has(sameAs) ? 'damaged' : 'missing'}`);
     }
-    if (sums.size !== files.length) throw new Error('it has files that its manifest does not list');
+    if (sums.size !== files.filter(({ sameAs }) => sameAs === undefined).length)
+      throw new Error('it has files that its manifest does not list');
     return manifest;
   } catch (error) {
     throw new Error(`${file} cannot be restored: ${(error as Error).message}`);
@@ -109,7 +112,11 @@ export interface UnpackOptions {
   readonly groups: Names;
 }
 
-/** Writes the files into new folders. Links are made last, so that nothing is written through them. */
+function newFile(place: string): Writable {
+  return createWriteStream(place, { flags: 'wx', mode: 0o600, flush: true });
+}
+
+/** Writes the files into new folders. Symbolic links are made last, so that nothing is written through them. */
 export async function unpackBackup({
   file,
   passphrase,
@@ -118,31 +125,41 @@ export async function unpackBackup({
   users,
   groups,
 }: UnpackOptions): Promise<void> {
-  const wanted = new Map<string, { readonly entry: Entry; readonly place: string }>();
+  const all: { readonly entry: Entry; readonly root: string; readonly place: string }[] = [];
   const roots = [...places];
   for (const entry of manifest.entries) {
     const found = roots.find(([root]) => isBelow(entry.path, root));
     if (found === undefined) continue;
     const [root, { place, idOf }] = found;
     const translated = { ...entry, uid: idOf(entry.uid), gid: idOf(entry.gid) };
-    wanted.set(entry.path, { entry: translated, place: `${place}${entry.path.slice(root.length)}` });
+    all.push({ entry: translated, root, place: `${place}${entry.path.slice(root.length)}` });
   }
-  const all = [...wanted.values()];
+  const byContent = groupBy(
+    all.flatMap(({ entry, ...at }) => (entry.kind === 'file' ? { ...entry, ...at } : [])),
+    ({ path, sameAs = path }) => sameAs,
+  );
   for (const { entry, place } of all) {
     // The caller may have created the top folder as a subvolume.
     if (entry.kind === 'folder' && !isSubvolume(place)) mkdirSync(place, { mode: 0o700 });
   }
   const times = await eachFile(file, passphrase, async (name, content) => {
-    const found = wanted.get(`/${name}`);
-    const sha256 = found?.entry.kind === 'file' ? found.entry.sha256 : null;
-    if (found === undefined || sha256 === null) {
+    const [first, ...others] = byContent.get(`/${name}`) ?? [];
+    if (first === undefined) {
       content.resume();
       return;
     }
     const hash = createHash('sha256');
     content.on('data', (chunk: Buffer) => hash.update(chunk));
-    await pipeline(content, createWriteStream(found.place, { flags: 'wx', mode: 0o600, flush: true }));
-    if (hash.digest('hex') !== sha256) throw new Error(`${file} was changed while it was read`);
+    await pipeline(content, newFile(first.place));
+    if (hash.digest('hex') !== first.sha256) throw new Error(`${file} was changed while it was read`);
+    // Each destination may be on another file system, and have other owners.
+    const written = new Map([[first.root, first.place]]);
+    for (const { root, place } of others) {
+      const same = written.get(root);
+      if (same === undefined) await pipeline(createReadStream(first.place), newFile(place));
+      else linkSync(same, place);
+      written.set(root, place);
+    }
   });
   for (const { entry, place } of all) if (entry.kind === 'link') symlinkSync(entry.target, place);
   // The content of a folder comes before the folder, because its mode may forbid writing.

@@ -23,7 +23,14 @@ const common = {
 
 const entry = v.variant('kind', [
   v.object({ ...common, kind: v.literal('folder') }),
-  v.object({ ...common, kind: v.literal('file'), size: whole(), sha256: v.string() }),
+  v.object({
+    ...common,
+    kind: v.literal('file'),
+    size: whole(),
+    sha256: v.string(),
+    /** It is a hard link. The archive has the content only under this other path. */
+    sameAs: v.optional(plainPath),
+  }),
   v.object({ ...common, kind: v.literal('link'), target: v.string() }),
 ]);
 

@@ -58,7 +58,8 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
     const users = namesOf(options.base, 'passwd');
     const groups = namesOf(options.base, 'group');
     const volumes = describeVolumes(options.base);
-    for (const root of options.roots) await add(archive, entries, root, { ...options, users, groups, volumes });
+    const context: Context = { ...options, users, groups, volumes, linked: new Map() };
+    for (const root of options.roots) await add(archive, entries, root, context);
     const manifest: Manifest = {
       format: formats['host-backup'].number,
       ...options.about,
@@ -75,7 +76,19 @@ async function fill(archive: Pack, options: BackupOptions): Promise<Manifest> {
   }
 }
 
-type Context = BackupOptions & { readonly users: Names; readonly groups: Names; readonly volumes: SavedVolumes };
+interface Context extends BackupOptions {
+  readonly users: Names;
+  readonly groups: Names;
+  readonly volumes: SavedVolumes;
+  /** The saved files that have several names, by `inodeOf`. */
+  readonly linked: Map<string, { readonly sameAs: string; readonly size: number; readonly sha256: string }>;
+}
+
+/** The time tells a file from a later one that has got its number. Some file systems use all 64 bits of that. */
+async function inodeOf(place: string): Promise<string> {
+  const { dev, ino, ctimeNs } = await lstat(place, { bigint: true });
+  return `${dev} ${ino} ${ctimeNs}`;
+}
 
 /** Volumes are saved through their own folders, without the pool file, snapshots and locks. */
 function belongsToKeeper(root: string, path: string): boolean {
@@ -95,7 +108,12 @@ async function add(archive: Pack, entries: Entry[], path: string, context: Conte
     await put(archive, { ...header, type: 'symlink', linkname: target });
     entries.push({ ...common, kind: 'link', target });
   } else if (stat.isFile()) {
-    entries.push({ ...common, kind: 'file', ...(await addFile(archive, header, place, stat)) });
+    const inode = stat.nlink > 1 ? await inodeOf(place) : null;
+    const saved = inode === null ? undefined : context.linked.get(inode);
+    if (saved) await put(archive, { ...header, type: 'link', linkname: saved.sameAs.slice(1) });
+    const content = saved ?? (await addFile(archive, header, place, stat));
+    if (inode !== null) context.linked.set(inode, { sameAs: path, ...content });
+    entries.push({ ...common, kind: 'file', ...content });
   } else if (stat.isDirectory()) {
     await put(archive, { ...header, name: `${header.name}/`, type: 'directory' });
     entries.push({ ...common, kind: 'folder' });
