@@ -53,8 +53,8 @@ export async function runBlock(machine: Booted, block: Block, kept: Map<string, 
 }
 
 /** Gives a new machine its identity. All of `names` resolve to the addresses of `connectMachines`. */
-export async function nameMachine(machine: Booted, name: string, names: readonly string[]): Promise<void> {
-  const lines = names.map((each, index) => `10.78.0.${index + 1} ${each}`).join('\\n');
+export async function nameMachine(machine: Booted, name: string, names: readonly string[], first = 1): Promise<void> {
+  const lines = names.map((each, index) => `10.78.0.${index + first} ${each}`).join('\\n');
   // A copied disk has a machine id already.
   await machine.must(
     `rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup

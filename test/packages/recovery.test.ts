@@ -48,14 +48,14 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
     const addRow = (process: string, row: string): Promise<string> =>
       on('web1', `stellwerk exec ${process} /bin/sh -c 'echo ${row} >> /data/rows'`);
 
-    /** Puts a new machine in the place of each of these hosts. */
-    async function replace(names: readonly string[]): Promise<void> {
+    /** Puts a new machine in the place of each of these hosts. `first` is the last number of web1's address. */
+    async function replace(names: readonly string[], first = 1): Promise<void> {
       await Promise.all(names.map((name) => machines.get(name)?.stop()));
       const start = async (name: string): Promise<void> => {
         machines.set(name, await bootInstalled({ patient: true }));
         if (name === 'web1') machine(name).copyIn(folder, '/srv');
-        network.connect(machine(name), hosts.indexOf(name) + 1);
-        await nameMachine(machine(name), name, hosts);
+        network.connect(machine(name), hosts.indexOf(name) + first);
+        await nameMachine(machine(name), name, hosts, first);
       };
       await Promise.all(names.map(start));
       for (const { root } of machines.values())
@@ -150,21 +150,26 @@ describe.skipIf(skipped(reason === null, 'the procedure of docs/guides/recovery.
       for (const name of hosts) expect(await on(name, curl('wiki'))).toBe('v1');
     });
 
-    step('recovers from the loss of all hosts, and reports the missing images until then', async () => {
-      await replace(hosts);
-      const all = steps('all');
-      const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));
-      const output = await follow(all.slice(0, upload), ['web2', 'web3']);
-      expect(output).not.toContain('apps cannot reach other hosts');
-      expect(output).toContain('The change is made, but wiki r1 needs');
-      await machine('web1').until('stellwerk status blog | grep "blog r1 needs an image"');
-      expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
-      // The routers still lack the files of blog, which must not hold back another app.
-      await on('web1', 'cd /srv/notes; echo VERSION=v2 > settings; stellwerk deploy');
-      expect(await on('web2', curl('notes'))).toBe('v2');
-      expect(await follow(all.slice(upload))).toMatch(/wiki r1 has its images again.*blog r1 has its images again/s);
-      await expectRecovered();
-      expect(await rowsOf('notes/web')).toBe('own\n');
-    });
+    step(
+      'recovers from the loss of all hosts on other addresses, and reports the missing images until then',
+      async () => {
+        await replace(hosts, 11);
+        const all = steps('all');
+        const upload = all.findIndex(({ script }) => script.includes('stellwerk deploy'));
+        const output = await follow(all.slice(0, upload), ['web2', 'web3']);
+        expect(output).toContain('The address of this host in the cluster is 10.78.0.11.');
+        expect(output).not.toContain('apps cannot reach other hosts');
+        expect(output).toContain('The change is made, but wiki r1 needs');
+        await machine('web1').until('stellwerk status blog | grep "blog r1 needs an image"');
+        expect((await machine('web1').run('stellwerk status --json')).output).not.toContain('config-refused');
+        expect(await on('web1', 'cd /srv/notes; stellwerk deploy')).toContain('notes r1 has its images again');
+        // The routers still lack the files of blog, which must not hold back another app.
+        await on('web1', 'cd /srv/notes; echo VERSION=v2 > settings; stellwerk deploy');
+        expect(await on('web2', curl('notes'))).toBe('v2');
+        expect(await follow(all.slice(upload))).toMatch(/wiki r1 has its images again.*blog r1 has its images again/s);
+        await expectRecovered();
+        expect(await rowsOf('notes/web')).toBe('own\n');
+      },
+    );
   },
 );

@@ -1,13 +1,16 @@
-import { formatProblem } from '../../config/problem.ts';
+import { basename } from 'node:path';
+import { sandboxOf } from '../../apps/model/names.ts';
+import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
+import { missingImageFindings } from './images.ts';
 import { instanceFindings } from './instances.ts';
 import { killFindings } from './kills.ts';
 import { declared } from './kinds/all.ts';
 import type { NodeFacts } from './model/facts.ts';
 import type { Finding } from './model/problem.ts';
 
-type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps'>;
+type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps' | 'sync'>;
 
-export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): readonly Finding[] {
+export function treeFindings({ tree, version, nowMs, verwalter, apps, sync }: Facts): readonly Finding[] {
   const held = apps?.held ?? null;
   const roleOf = (sandbox: string | null | undefined): string | null =>
     verwalter.roles.find(({ sandboxes }) => sandboxes.some((each) => each === sandbox))?.role ?? null;
@@ -22,7 +25,7 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): 
           ...each,
           role: roleOf(each.sandbox),
         })),
-        ...tree.problems.map(
+        ...withoutMissingImages(tree.problems, { apps, sync }).map(
           (problem): Finding => ({
             ...declared('config-refused'),
             subject: `${problem.file} ${problem.key} ${problem.line}`,
@@ -35,6 +38,16 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): 
     default:
       return tree satisfies never;
   }
+}
+
+/** `image-missing` reports these with the right advice. The scheduler writes the file, so nobody can correct it. */
+function withoutMissingImages(
+  problems: readonly ConfigProblem[],
+  facts: Pick<Facts, 'apps' | 'sync'>,
+): readonly ConfigProblem[] {
+  if (problems.length === 0) return problems;
+  const files = new Set(missingImageFindings(facts).map(({ app }) => `${sandboxOf(app ?? '')}.yaml`));
+  return problems.filter(({ file, key }) => !(key.endsWith('.image') && files.has(basename(file))));
 }
 
 function treeSilent(reason: string): Finding {

@@ -53,9 +53,9 @@ function targetOfLink(base: string, path: string): readonly string[] {
 }
 
 /** The keys of verwalter.yaml; `_` and `-` are the same. Empty if there is none or it cannot be read. */
-export function agentOptions(base: string): Readonly<Record<string, unknown>> {
+export function agentOptions(base: string, file = agentConfigFile): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = parse(readTextFile(join(base, agentConfigFile)));
+    const value: unknown = parse(readTextFile(join(base, file)));
     if (!isObject(value)) return {};
     return Object.fromEntries(Object.entries(value).map(([key, each]) => [key.replaceAll('_', '-'), each]));
   } catch {

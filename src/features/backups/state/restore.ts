@@ -18,7 +18,7 @@ import { hasProgram, isOnBtrfs, unmountedProblem } from '../../../lithos/volumes
 import { inspectFolder, readVolumeRecord, recordPathOf } from '../../../lithos/volumes/record.ts';
 import { certificatesFolder, prepareForCertificates } from './certificates.ts';
 import { holdersOf, stopCommand } from './holders.ts';
-import { isMachineOf, namesOf } from './host.ts';
+import { agentConfigFile, isMachineOf, namesOf } from './host.ts';
 import { isBelow, type Manifest } from './manifest.ts';
 import { claimOwners, type Owners } from './owners.ts';
 import { type Place, type Plan, planRestore } from './plan.ts';
@@ -39,6 +39,8 @@ export interface RestoreOptions {
   /** Files and folders to restore; empty: all. */
   readonly only: readonly string[];
   readonly services: Services;
+  /** May change the restored options of the agent before they replace the present ones. */
+  readonly adaptConfig?: (file: string) => Promise<void>;
   readonly nowMs: number;
 }
 
@@ -111,6 +113,12 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
     });
     for (const place of places) closeAppFolder(base, place);
     await unpack(targets, options);
+    const unpacked = (path: string): string | null => {
+      const target = targets.find((each) => each.kind === 'files' && isBelow(path, each.path));
+      return target === undefined ? null : target.restored + path.slice(target.path.length);
+    };
+    const config = unpacked(agentConfigFile);
+    if (config !== null && isThere(config)) await options.adaptConfig?.(config);
     const stale = staleContainers(base, places);
     // The agent writes no volume. After the loss of a host, the cluster may need it for a majority.
     isStopped = places.some(({ to }) => !isBelow(to, volumesDirOf(base)));
@@ -119,10 +127,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       if (kind === 'files' && isFolder(restored) && isStateFolder(restored))
         continueState(restored, { former: current, isSameMachine });
     }
-    keepRestoredReleases(base, manifest, (path) => {
-      const target = targets.find((each) => each.kind === 'files' && isBelow(path, each.path));
-      return target === undefined ? null : target.restored + path.slice(target.path.length);
-    });
+    keepRestoredReleases(base, manifest, unpacked);
     // A container may have started meanwhile. None can start while its volume is away.
     swapAll(targets.flatMap(swapsOf), journal, () => refuseVolumesInUse(base, places));
     for (const target of targets) if (target.isMount) finishMount(target);

@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { utcText } from '../../../../base/time-text.ts';
+import { checkedAddress } from '../../../../cli/host/setup/own-place.ts';
 import { nameOf } from '../../../../cli/program/noun.ts';
 import { attempt, exits } from '../../../../client/exits.ts';
-import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from '../../state/host.ts';
+import { agentConfigFile, agentOptions, hostnameOf, isMachineOf, isOtherMember } from '../../state/host.ts';
 import { isBelow, type Manifest } from '../../state/manifest.ts';
 import type { Plan, Skipped } from '../../state/plan.ts';
 import { checkBackup, needsPassphrase } from '../../state/read.ts';
@@ -12,12 +13,14 @@ import { hostServices, noServices } from '../../state/services.ts';
 import { isThere } from '../../state/swap.ts';
 import { usualVolumesDir } from '../../state/volumes.ts';
 import { askPassphrase } from './passphrase.ts';
+import { adaptAddress } from './restored-address.ts';
 
 interface Options {
   readonly only: readonly string[];
   readonly plan: boolean;
   readonly force: boolean;
   readonly root: string;
+  readonly address?: string;
 }
 
 export function restoreCommand(): Command {
@@ -36,12 +39,18 @@ export function restoreCommand(): Command {
     .option('--dry-run, --plan', 'check the file and print what would be replaced, but change nothing', false)
     .addOption(new Option('--check', 'the same as --plan').implies({ plan: true }))
     .option('--force', 'replace the configuration of a cluster member with that of another host', false)
+    .addOption(
+      new Option('--address <ip>', 'the new address of this host, if it has several or is behind a 1:1 NAT').conflicts(
+        'root',
+      ),
+    )
     .option('--root <folder>', 'restore into the system in this folder instead of this host', '/')
     .action((file: string, options: Options, self: Command) => attempt(nameOf(self), () => restore(file, options)));
 }
 
-async function restore(file: string, { only, plan: check, force, root }: Options): Promise<number> {
+async function restore(file: string, { only, plan: check, force, root, address }: Options): Promise<number> {
   const base = resolve(root);
+  const given = checkedAddress(address);
   const passphrase = (await needsPassphrase(file)) ? await askPassphrase(`Passphrase of ${file}: `, false) : null;
   const manifest = await checkBackup(file, passphrase);
   const plan = planFor(base, manifest, only);
@@ -57,8 +66,22 @@ async function restore(file: string, { only, plan: check, force, root }: Options
   }
   if (isTakeover) throw new Error(`nothing was restored: ${takeoverText(file, manifest)}`);
   const services = base === '/' ? hostServices() : noServices;
-  const restored = await restoreBackup({ file, passphrase, manifest, base, only, services, nowMs: Date.now() });
-  for (const line of doneText(restored, plan, manifest, base)) say(line);
+  const notes: string[] = [];
+  const adaptConfig = async (config: string): Promise<void> => {
+    const note = base === '/' ? await adaptAddress(config, given, isMachineOf(base, manifest)) : null;
+    if (note !== null) notes.push(note);
+  };
+  const restored = await restoreBackup({
+    file,
+    passphrase,
+    manifest,
+    base,
+    only,
+    services,
+    adaptConfig,
+    nowMs: Date.now(),
+  });
+  for (const line of [...doneText(restored, plan, manifest, base), ...notes]) say(line);
   if (restored.failed.length > 0) return exits.notFine;
   return plan.skipped.every(({ isOutdated }) => isOutdated) ? exits.fine : exits.partly;
 }
@@ -91,13 +114,12 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
   ];
   if (isSameMachine || !plan.places.some(({ to }) => isBelow(agentConfigFile, to))) return lines;
   const own = agentOptions(base);
-  const ofOld = ['machine-id', 'host', 'hostname', 'name', 'join'].filter((name) => own[name] !== undefined);
+  const ofOld = ['machine-id', ...(base === '/' ? [] : ['host']), 'hostname', 'name', 'join'].filter(
+    (name) => own[name] !== undefined,
+  );
   return [
     ...lines,
     `This is another machine than ${manifest.hostname}, so it joins the cluster as a new host. If "stellwerk status" reports the former one as gone, run: stellwerk hosts remove ${manifest.machineId ?? manifest.hostname}`,
     ...(ofOld.length === 0 ? [] : [`${agentConfigFile} is that of the other machine. Check: ${ofOld.join(', ')}`]),
-    ...(ofOld.includes('host')
-      ? ['With another address, the agent starts only after: stellwerk setup --address IP']
-      : []),
   ];
 }
