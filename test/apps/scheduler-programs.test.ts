@@ -152,6 +152,14 @@ describe('the variables about the app', () => {
     expect(update?.steps.at(-1)?.text).toContain(`${scheme}://${domain}`);
   });
 
+  it('have the address of a proxy in front of the routers', async () => {
+    const shop = new Shop(1);
+    shop.host('h1').more = { fronted: true, router: 8080, https: 8443 };
+    const update = await shop.deploy(of('a', 'shop.test', { tls: 'off' }));
+    expect(environOf(shop, 'web')).toMatchObject({ STELLWERK_URL: 'https://shop.test' });
+    expect(update?.steps.at(-1)?.text).toContain('https://shop.test');
+  });
+
   it('restart the processes that get them, but no database', async () => {
     const shop = new Shop(1);
     shop.host('h1').more = { acme: true, https: 8443 };

@@ -8,7 +8,7 @@ import type { SyncView } from '../../sync/api.ts';
 import type { Peers } from '../../verwalter/ports.ts';
 import type { Verwalter } from '../../verwalter/verwalter.ts';
 import type { AppFacts } from '../model/host-facts.ts';
-import type { HostSettings } from '../model/host-settings.ts';
+import { type HostSettings, isFronted } from '../model/host-settings.ts';
 import { appOfSandbox, sandboxOf } from '../model/names.ts';
 import type { AppState, AppsState } from '../model/state.ts';
 import type { Router } from '../router/api.ts';
@@ -234,6 +234,7 @@ export class AppHost {
       router: settings.router?.http,
       https: settings.router?.https,
       proxies: settings.router && proxiesText(settings.router.trusted_proxies),
+      fronted: isFronted(settings.router) || undefined,
       acme: settings.acme?.url !== undefined || undefined,
       ...this.#architectures,
       strict: this.#isStrict || undefined,

@@ -1,6 +1,6 @@
 // Decides what the check of a path sends, and with which earlier answer it is compared.
 import { isBelow } from '../../config/paths.ts';
-import type { RouterSettings } from '../model/host-settings.ts';
+import { isFronted, type RouterSettings } from '../model/host-settings.ts';
 import { addressOf } from '../model/moved.ts';
 import type { Release, ReleaseRoute } from '../model/release.ts';
 import { type AppState, type AppsState, domainOf, type InstanceState, specOf } from '../model/state.ts';
@@ -10,7 +10,7 @@ export type CheckRequest = Pick<Probe, 'domain' | 'visit' | 'http2' | 'statuses'
 
 export interface CheckPlace {
   readonly hostname: string;
-  readonly router: Pick<RouterSettings, 'http' | 'https' | 'trusted_proxies'> | undefined;
+  readonly router: Pick<RouterSettings, 'http' | 'https' | 'trusted_proxies' | 'proxy_protocol'> | undefined;
 }
 
 export function checkRequestOf(
@@ -49,8 +49,7 @@ function routeFor(check: string, routes: readonly ReleaseRoute[]): ReleaseRoute 
 
 /** A certificate can arrive at any time after the deployment, so the scheme does not depend on it. */
 function visitOf(domain: string | undefined, tls: Release['tls'], { hostname, router }: CheckPlace): Probe['visit'] {
-  // A proxy in front of the router usually handles TLS, and has the usual port.
-  if (router !== undefined && router.trusted_proxies.length > 0) return { host: domain ?? hostname, scheme: 'https' };
+  if (isFronted(router)) return { host: domain ?? hostname, scheme: 'https' };
   const [scheme, usual] = domain === undefined || tls === 'off' ? (['http', 80] as const) : (['https', 443] as const);
   const port = router?.[scheme] ?? usual;
   return { host: `${domain ?? hostname}${port === usual ? '' : `:${port}`}`, scheme };

@@ -36,6 +36,8 @@ export interface AppFacts {
   readonly https?: number | undefined;
   /** `proxiesText` of the proxies that its router trusts. */
   readonly proxies?: string | undefined;
+  /** `isFronted` of its router. */
+  readonly fronted?: true | undefined;
   /** It is set up with a certificate authority. */
   readonly acme?: true | undefined;
   /** The names, also wildcards, for which an administrator has added a certificate that is valid now. */

@@ -28,6 +28,11 @@ export interface RouterSettings {
   readonly proxy_protocol?: { readonly http: number; readonly https: number };
 }
 
+/** Whether visitors come through an HTTP proxy. Such a proxy usually terminates TLS, and has the usual port. */
+export function isFronted(router: Pick<RouterSettings, 'trusted_proxies' | 'proxy_protocol'> | undefined): boolean {
+  return router !== undefined && router.trusted_proxies.length > 0 && router.proxy_protocol === undefined;
+}
+
 export function portsOfRouter({ http, https, proxy_protocol: more }: RouterSettings): readonly number[] {
   return [http, https, ...(more === undefined ? [] : [more.http, more.https])];
 }

@@ -35,6 +35,21 @@ function domains.is_certified(facts, spec, domain)
   return (names[domain] or names[(domain:gsub('^[^.]+', '*'))]) ~= nil
 end
 
+--- The URL at which visitors open a route.
+---@param round Round
+---@param host string A host with a router.
+---@param facts table Those of such a host.
+---@param domain string
+---@param path string
+---@param https integer | false | nil The port, if the router itself terminates TLS for the domain.
+---@return string
+function domains.url(round, host, facts, domain, path, https)
+  https = https or facts.fronted and domain ~= domains.all_names and 443
+  local port = https or round.state.hosts[host].router
+  local authority = (domain == domains.all_names and host or domain) .. (port == (https and 443 or 80) and '' or ':' .. port)
+  return (https and 'https://' or 'http://') .. domains.address(authority, path)
+end
+
 --- The app whose stage this one is, or nil. `stagePattern` of src/http/access/covered-roles.ts describes the name.
 ---@param name string
 ---@return string?

@@ -11,19 +11,18 @@ local all_names, domain_of, address, claims, specs_of = domains.all_names, domai
 
 --- Omits the addresses that have moved to other apps, unless they are among `takes`.
 function router.urls(round, app, spec, takes)
-  local urls, host, http_port = {}, nil, nil
+  local urls, host = {}, nil
   for name, known in pairs(#spec.routes > 0 and not domains.rehearsed_by(app.name) and round.state.hosts or {}) do
-    if known.router then host, http_port = name, known.router break end
+    if known.router then host = name break end
   end
   for _, route in ipairs(host and spec.routes or {}) do
     local domain = domain_of(round, app, route)
-    local scheme, port, usual = 'http://', http_port, 80
     local facts = round:host(host).facts or {}
-    if domains.is_certified(facts, spec, domain) then scheme, port, usual = 'https://', facts.https or 443, 443 end
+    local https = domains.is_certified(facts, spec, domain) and (facts.https or 443)
     -- The login refuses plain HTTP.
-    if domain ~= all_names and (copied.options(round, app, spec, spec.router) or {}).login then scheme, port, usual = 'https://', (round.state.ui or {}).port or 443, 443 end
+    if domain ~= all_names and (copied.options(round, app, spec, spec.router) or {}).login then https = (round.state.ui or {}).port or 443 end
     if (takes or {})[address(domain, route.path)] or not domains.taker_of(round, app, { domain = domain, path = route.path }) then
-      urls[#urls + 1] = scheme .. address((domain == all_names and host or domain) .. (port == usual and '' or ':' .. port), route.path)
+      urls[#urls + 1] = domains.url(round, host, facts, domain, route.path, https)
     end
   end
   return urls

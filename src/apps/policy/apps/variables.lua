@@ -20,10 +20,8 @@ local function address_of(round, app, spec, process)
   local domain, facts = domains.of(round, app, route), living and living.facts or {}
   local is_secure = domain ~= domains.all_names and ((spec.router or {}).login or spec.tls == 'own' or spec.tls == 'auto' and facts.acme)
     or domains.is_certified(facts, spec, domain)
-  if domain == domains.all_names then domain = host.name end
-  local scheme, port, usual = 'http', round.state.hosts[host.name].router, 80
-  if is_secure then scheme, port, usual = 'https', facts.https or 443, 443 end
-  return scheme .. '://' .. domains.address(domain .. (port == usual and '' or ':' .. port), route.path), domain
+  local url = domains.url(round, host.name, facts, domain, route.path, is_secure and (facts.https or 443))
+  return url, domain == domains.all_names and host.name or domain
 end
 
 ---@param round Round

@@ -35,6 +35,8 @@
 ---@field https? number
 --- `proxiesText` of the proxies that its router trusts.
 ---@field proxies? string
+--- `isFronted` of its router.
+---@field fronted? true
 --- It is set up with a certificate authority.
 ---@field acme? true
 --- The names, also wildcards, for which an administrator has added a certificate that is valid now.
