@@ -214,6 +214,18 @@ describe('a round without the settled apps', () => {
     expect([cluster.seen, cluster.narrowed - before]).toEqual([['plain'], 6]);
   });
 
+  it('knows the ports of an app that a new release reaches', async () => {
+    const cluster = new Twice(3);
+    cluster.behave = () => ({ ready: true, port: 3000, ports: ['8888/tcp'] });
+    for (const app of ['plain', 'other']) await cluster.deploy(app, 'v1');
+    await cluster.rounds(8);
+    const release = releaseOf('v1', { app: 'caller', processes: { web: processOf('v1', { reaches: ['plain/web'] }) } });
+    expect(await cluster.round({ role: 'caller', action: 'plan', release })).toMatchObject([
+      { refusal: expect.stringContaining('plain/web listens on the ports 3000, 8888') },
+    ]);
+    expect(cluster.seen).toEqual(['plain']);
+  });
+
   it('handles only the app of an action that concerns no other', async () => {
     const cluster = new Twice(3);
     const caller = { processes: { web: processOf('v1', { reaches: ['plain/web'] }) } };

@@ -80,6 +80,28 @@ describe('reaches', () => {
     expect(team.reaches(target)).toBe(isAllowed);
   });
 
+  it('needs the port of a process that has several, unless the entry has served', async () => {
+    const team = await Team.create();
+    const refusal = 'shop/web listens on the ports 53, 3000, 8888, and reaches opens all of them.';
+    await team.send('shop');
+    expect(await team.send('wiki', ['shop/web'])).toBeUndefined();
+    team.behave = () => ({ ...ready, ports: ['53/tcp', '53/udp', '8888/tcp'] });
+    await team.settle();
+    expect(await team.send('blog', ['shop/web'])).toContain(refusal);
+    expect(await team.send('blog', ['shop/web:3000'])).toBeUndefined();
+    expect(await team.send('blog', ['shop/web:3000', 'shop/web'])).toContain(refusal);
+    expect(team.reaches('app@shop/web:3000')).toBe(true);
+    expect(await team.send('wiki', ['shop/web:53'])).toBeUndefined();
+    expect((await team.act({ role: 'wiki', action: 'rollback' })).error).toBeUndefined();
+
+    await team.decide('shop', 'blog', 'shop/web', false);
+    expect(team.reaches('app@shop/web:3000')).toBe(false);
+    expect(connectionsView(team.state).connections).toMatchObject([
+      { app: 'blog', target: 'shop/web', state: 'revoked' },
+      { app: 'wiki', target: 'shop/web', state: 'open' },
+    ]);
+  });
+
   it('follows the consent of the target, which does not extend to stages or outlast the app', async () => {
     const team = await Team.create();
     await team.send('shop');

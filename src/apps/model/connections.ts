@@ -55,7 +55,8 @@ export function connectionsView(state: AppsState | null): ConnectionsView {
   const all = new Map(made.map(([key, each]) => [key, view(each.app, each.target, each, false)]));
   for (const { name, specs } of appsOf(state)) {
     const programs = Object.values(specs).flatMap((spec) => [...programsOf(spec).values(), spec.shell ?? []].flat());
-    for (const target of programs.flatMap(({ reaches }) => reaches).filter((each) => targetAppOf(each) !== name)) {
+    const targets = programs.flatMap(({ reaches }) => reaches).map((entry) => entry.replace(/:\d+$/, ''));
+    for (const target of targets.filter((each) => targetAppOf(each) !== name)) {
       const [own, shared] = [name, `${stageOf(name)?.app ?? ''}_`].map((each) => decisions[`${each} ${target}`]);
       const decided = shared && shared.at > (own?.at ?? 0) ? shared : own;
       all.set(`${name} ${target}`, view(name, target, decided, true));

@@ -1,5 +1,6 @@
 // Finds the apps that the scheduler reads to admit an action. A round with that action can omit the other settled ones.
 import { isObject, type Json, type JsonObject, objectOf } from '../../base/json.ts';
+import { targetAppOf } from '../model/connections.ts';
 import { anyDomain } from '../model/domain-names.ts';
 import { type AppsState, domainOf } from '../model/state.ts';
 import { sitesOf } from './settled.ts';
@@ -44,7 +45,7 @@ export interface Admission {
 const listedActions: ReadonlySet<string> = new Set(['pause', 'resume', 'restart', 'scale', 'stop', 'start']);
 const unlistedActions: ReadonlySet<Json | undefined> = new Set(['run', 'keep-run', 'end-run']);
 
-/** Null unless the action is known to depend on other apps only through the domains of its release, or not at all. */
+/** Null unless the action is known to depend on other apps only through the domains and connections of its release, or not at all. */
 export function admissionOf(action: Json, state: AppsState, runtime: Json | undefined): Admission | null {
   const button = objectOf(objectOf(action).button);
   const { role: app, takeFrom } = button;
@@ -63,9 +64,13 @@ export function admissionOf(action: Json, state: AppsState, runtime: Json | unde
   );
   // An app has its default domain even while it does not use it.
   const labels = domains.map((domain) => domain.split('.', 1)[0] ?? '');
+  const programs = [...processes, ...itemsOf(release.jobs), release.prepare, release.shell];
+  const reached = programs.flatMap((each) =>
+    itemsOf(objectOf(each).reaches).flatMap((entry) => targetAppOf(String(entry)) ?? []),
+  );
   return {
     app,
-    concerned: new Set([app, ...labels, ...holders.map(({ name }) => name)]),
+    concerned: new Set([app, ...labels, ...holders.map(({ name }) => name), ...reached]),
     doors: processes.length,
     entry,
   };

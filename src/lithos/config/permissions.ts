@@ -1,5 +1,6 @@
 // The parts of process and container configs that a sandbox has to allow.
 
+import { groupBy } from '../../base/group-by.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ConfigProblem } from '../../config/problem.ts';
 import { closedNetworks, contains, parseNetwork } from '../doors/networks.ts';
@@ -77,6 +78,15 @@ function refusingKey(network: DoorNetwork, own: string, target: string): string 
   return isAllowed ? null : 'allow-sandboxes';
 }
 
+/** An entry without a port includes all ports. */
+function reachedProcesses(entries: readonly string[]): Pick<NetworkWish, 'doors' | 'ports'> {
+  const byProcess = groupBy(entries, (entry) => entry.replace(/:.*/, ''));
+  const limited = [...byProcess].flatMap(([process, own]) =>
+    own.includes(process) ? [] : [[process, own.map((entry) => Number(entry.slice(process.length + 1)))] as const],
+  );
+  return { doors: [...byProcess.keys()], ...(limited.length > 0 && { ports: Object.fromEntries(limited) }) };
+}
+
 export function networkWish({ sandbox, process }: Entry): { network?: NetworkWish } {
   const { door, reaches, offline, ownName, aliases } = process;
   const { doorNetwork, resolvConf } = sandbox.value;
@@ -89,7 +99,7 @@ export function networkWish({ sandbox, process }: Entry): { network?: NetworkWis
         drainMs: door.drain,
         ...(door.sleepAfter !== null && { sleepAfterMs: door.sleepAfter }),
       },
-      doors: reaches.filter((target) => parseNetwork(target) === null),
+      ...reachedProcesses(reaches.filter((target) => parseNetwork(target) === null)),
       networks: reaches.filter((target) => allowsNetwork(doorNetwork, target)),
       hostPorts: doorNetwork.hostPorts,
       ...(offline && { isOffline: true }),

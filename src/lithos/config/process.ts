@@ -46,9 +46,10 @@ const door = record('a door', {
   'sleep-after': optional(nullable(idleTime), null),
 });
 
-const reached = scalar('an IPv4 network as 10.0.3.0/24, or a door as SANDBOX/NAME', (value) =>
-  parseNetwork(value) !== null || /^[\w-]+(?:@[\w-]+)?\/[\w-]+$/.test(value) ? value : null,
-);
+const reached = scalar('an IPv4 network as 10.0.3.0/24, or a process as SANDBOX/NAME or SANDBOX/NAME:PORT', (value) => {
+  const found = /^[\w-]+(?:@[\w-]+)?\/[\w-]+(?::([1-9]\d*))?$/.exec(value);
+  return parseNetwork(value) !== null || (found !== null && Number(found[1] ?? 1) <= 65_535) ? value : null;
+});
 
 const alias = matching(/^\w[\w.-]{0,252}$/, 'a host name of letters, digits, _, . and -');
 

@@ -12,6 +12,8 @@ export type NameAddresses = Readonly<Record<string, string>>;
 export interface HostsEntry {
   readonly address: string;
   readonly names: readonly string[];
+  /** Absent: the container may use all ports. */
+  readonly ports?: readonly number[];
 }
 
 /** A container of the same sandbox, on any host. */
@@ -106,7 +108,9 @@ function ownEntries(lease: Lease): readonly HostsEntry[] {
 function entriesOf(key: string, address: string, lease: Lease): readonly HostsEntry[] {
   const [sandbox = '', name = ''] = key.split('/');
   const full = `${name}.${sandbox.replace(/^.*@/, '')}`;
-  if (sandbox !== lease.sandbox || name === lease.wish.ownName) return [{ address, names: [full] }];
+  const ports = sandbox === lease.sandbox ? undefined : lease.wish.ports?.[key];
+  if (sandbox !== lease.sandbox || name === lease.wish.ownName)
+    return [{ address, names: [full], ...(ports && { ports }) }];
   const names = name === 'localhost' ? [full] : [name, full];
   return [
     { address, names },

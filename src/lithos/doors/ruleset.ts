@@ -336,9 +336,10 @@ function isolationChains(
   const bySandbox = groupBy(doors, ({ sandbox }) => sandbox);
   const byName = groupBy(doors, ({ sandbox, name }) => `${sandbox}/${name}`);
   const chainOf = ({ name, link, sandbox, wish }: Lease): Chain => {
-    const reached = [...(bySandbox.get(sandbox) ?? []), ...wish.doors.flatMap((each) => byName.get(each) ?? [])];
+    const others = wish.doors.flatMap((each) => (wish.ports?.[each] ? [] : (byName.get(each) ?? [])));
+    const reached = [...(bySandbox.get(sandbox) ?? []), ...others];
     const ports = [...new Set(reached.map(({ port }) => port))];
-    const addresses = [...new Set(names?.get(name)?.map(({ address }) => address))];
+    const addresses = [...new Map(names?.get(name)?.map((entry) => [entry.address, entry.ports]))];
     return reuse(link, [sandbox, wish, ports, addresses], () => ({
       name: link,
       rules: permissions({ sandbox, wish }, ports, addresses),
@@ -375,11 +376,15 @@ function isolationChains(
 function permissions(
   { sandbox, wish }: Pick<Lease, 'sandbox' | 'wish'>,
   doors: readonly number[],
-  names: readonly string[],
+  names: readonly (readonly [address: string, ports: HostsEntry['ports']])[],
 ): readonly Rule[] {
   return [
     ...doors.map((port) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
-    ...names.map((address) => [asked(address), goto('enter')]),
+    ...names.flatMap(([address, ports]) =>
+      (ports?.flatMap((port) => [tcp, udp].map((protocol) => [protocol, askedPort(port)])) ?? [[]]).map(
+        (match): Rule => [asked(address), ...match, goto('enter')],
+      ),
+    ),
     [asked(containerNetwork), { kind: 'asked', within: routerNetwork, not: true }, gotoSiblings(sandbox)],
     ...(wish.isOffline ? [[goto('refuse')]] : []),
     ...wish.hostPorts.flatMap((range) =>

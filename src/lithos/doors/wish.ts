@@ -9,8 +9,10 @@ export interface NetworkWish {
     /** It stops after this time without use, and starts for the next connection. */
     readonly sleepAfterMs?: number;
   } | null;
-  /** Doors of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
+  /** Processes of other sandboxes that it may connect to, as `SANDBOX/NAME`. */
   readonly doors: readonly string[];
+  /** For those of them that it may reach only by their name, and only at these ports. */
+  readonly ports?: Readonly<Record<string, readonly number[]>>;
   /** Networks that it may connect to, besides the internet. */
   readonly networks: readonly string[];
   readonly hostPorts: readonly NumberRange[];

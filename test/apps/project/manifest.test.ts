@@ -34,12 +34,12 @@ describe('stellwerk.yaml', () => {
 _note: ignored
 cpu_limit: 2
 processes:
-  web: {memory: 1.5 GiB, reaches: [10.0.0.7, billing/api], update: {ready_within: 2 min, watch: 0}}`;
+  web: {memory: 1.5 GiB, reaches: [10.0.0.7, billing/api, s3/server:8333], update: {ready_within: 2 min, watch: 0}}`;
     expect(read(text).processes[0]?.keys).toMatchObject({
       http: [{ domain: 'xn--bcher-kva.example', path: '/shop' }, { domain: '*.a.test', path: '/' }, { path: '/api' }],
       cpuLimit: 2,
       memory: 1.5 * 1024 ** 3,
-      reaches: ['10.0.0.7/32', 'billing/api'],
+      reaches: ['10.0.0.7/32', 'billing/api', 's3/server:8333'],
       update: { readyWithin: 120_000, watch: 0 },
     });
   });
@@ -61,6 +61,7 @@ processes:
     ['update: {watch: 10}', /with its unit/],
     ['files: ["../x"]', /without \.\./],
     ['reaches: [10.0.0.0/33]', /IPv4 network/],
+    ['reaches: [s3/server:65536]', /APP\/PROCESS:PORT/],
     ['volumes: {/data: d}\ninstances: 2', /:2:1: instances: .*at most one/],
     ['port: none\ncheck: /', /cannot be checked/],
     ['cpu: 1\nprocesses: {web: {cpu: 2}}', /:1:1: cpu: processes.web has this key too/],

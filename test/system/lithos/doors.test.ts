@@ -292,7 +292,17 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
     expect(new Set(ask(api, ...byName, ...sideDoors))).toEqual(new Set([refused]));
     expect(ask(net.world, `${b.address}:24001`, `${b.address}:24002/udp`)).toEqual([refused, refused]);
 
-    await a.app('blog', { api: { reaches: ['app@shop/db'] } });
+    for (const [port, open] of [
+      [9187, 0],
+      [5353, 2],
+    ] as const) {
+      await a.app('blog', { api: { reaches: [`app@shop/db:${port}`] } });
+      const closed = [...byName.toSpliced(open, 2), `${addressOf(api, 'db.shop')}:5432`, `10.82.0.1:${db.door.port}`];
+      expect(ask(api, ...byName.slice(open, open + 2)).toSorted()).toEqual(['db1', 'db2']);
+      expect(new Set(ask(api, ...closed))).toEqual(new Set([refused]));
+    }
+
+    await a.app('blog', { api: { reaches: ['app@shop/db', 'app@shop/db:5432'] } });
     expect([addressOf(api, 'db'), addressOf(api, 'db.shop')]).toEqual([undefined, addressOf(web, 'db')]);
     expect(ask(api, ...byName).toSorted()).toEqual(['db1', 'db1', 'db2', 'db2']);
     for (const [address, sourcePort] of [

@@ -12,6 +12,11 @@ local most_decisions = 200
 ---@return string?
 local function owner_of(target) return not target:find '^[%d.]+/%d+$' and target:match '^([%l%d][%l%d_-]*)/' or nil end
 
+--- Rights and decisions apply to a process with all of its ports.
+---@param entry string An entry of `reaches`.
+---@return string
+local function target_of(entry) return (entry:gsub(':%d+$', '')) end
+
 --- The later one of the decisions for this app and for all stages of its project.
 ---@param round Round
 ---@param name string
@@ -23,14 +28,17 @@ local function decision(round, name, target)
   return shared and (not own or shared.at > own.at) and shared or own
 end
 
---- The targets of all programs of the release, as a set.
+--- The targets of all programs of the release, and which of their ports it may reach.
 ---@param spec Release?
----@return table<string, true>
+---@return table<string, 'all' | 'some'>
 local function targets_of(spec)
   local set = {}
   for _, programs in ipairs(spec and { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } or {}) do
     for _, program in pairs(programs) do
-      for _, target in ipairs(program.reaches) do set[target] = true end
+      for _, entry in ipairs(program.reaches) do
+        local target = target_of(entry)
+        set[target] = entry == target and 'all' or set[target] or 'some'
+      end
     end
   end
   return set
@@ -55,12 +63,14 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param owner string
----@return table<string, true>
+---@return table<string, 'all' | 'some'>
 local function targets_in(round, app, owner)
   local found = {}
   for _, release in ipairs(app.releases) do
     local spec = releases.spec(app, release.number) or release.served and releases.file(round, app.name, release.id) or nil
-    for target in pairs(targets_of(spec)) do found[target] = owner_of(target) == owner or nil end
+    for target, ports in pairs(targets_of(spec)) do
+      if owner_of(target) == owner and found[target] ~= 'all' then found[target] = ports end
+    end
   end
   return found
 end
@@ -107,7 +117,7 @@ end
 ---@return string[]
 function connections.open(round, app, program)
   if not round.state.connections then return program.reaches end
-  return func.filter(program.reaches, function(target) return (decision(round, app.name, target) or {}).allowed ~= false end)
+  return func.filter(program.reaches, function(entry) return (decision(round, app.name, target_of(entry)) or {}).allowed ~= false end)
 end
 
 --- Why the sender may not add a target of the release, or nil. Those of the serving release stay.
@@ -145,6 +155,43 @@ function connections.refusal(round, app, spec, sender, warnings)
     end
   end
   return problems[1] and table.concat(problems, '\n'), ended[1] and ended
+end
+
+--- The ports on which a process listens, in ascending order. None for a database, which asks for a password at all of them.
+---@param owner AppState
+---@param process string
+---@return integer[]
+local function ports_of(owner, process)
+  local set = {}
+  for _, instance in pairs(owner.instances) do
+    local program = not instance.kind and instance.process == process and releases.spec(owner, instance.release).processes[process]
+    if program and not program.database then
+      if instance.port then set[instance.port] = true end
+      for _, text in ipairs(instance.ports or {}) do set[tonumber(text:match '%d+')] = true end
+    end
+  end
+  return func.keys(set)
+end
+
+--- Why the release must name the port of a target, or nil. Servers often ask for no key at their internal ports, and
+--- nothing tells which port a caller needs. An entry that has served stays valid, because a rollback cannot change it.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@param warnings string[]
+---@return string?
+function connections.ambiguity(round, app, spec, warnings)
+  local problems, targets = {}, targets_of(spec)
+  for _, target in ipairs(func.keys(targets)) do
+    local owner = targets[target] == 'all' and owner_of(target) ~= app.name and round.apps[owner_of(target) or '']
+    local ports = owner and ports_of(owner, target:match '/(.*)') or {}
+    if owner and #ports > 1 then
+      local text = '%s listens on the ports %s, and reaches opens all of them. Name each port that %s needs, as in: reaches: [%s:PORT]'
+      local has_served = targets_in(round, app, owner.name)[target] == 'all'
+      table.insert(has_served and warnings or problems, text:format(target, table.concat(ports, ', '), app.name, target))
+    end
+  end
+  return problems[1] and table.concat(problems, '\n')
 end
 
 --- Opens the ended connections from and to the app for which the sender may act on both sides. Call it for an accepted release.

@@ -205,13 +205,14 @@ function plan.of(round, app, spec, bytes, sender)
     for _, text in ipairs(result.unused) do table.insert(result.warnings, text) end
     local unreachable, ended = connections.refusal(round, app, spec, sender, result.warnings)
     result.ended = ended
+    local lacks_port = not unreachable and connections.ambiguity(round, app, spec, result.warnings)
     local planned, ambiguity = with_existing(round, app, spec, result.warnings)
     local separation = sharing.separation(planned, spec)
     local displaced = {}
     local no_place = predict(round, planned, spec, result.processes, displaced)
     result.refusal = coded('not-found', secrets.refusal(app.name, spec)) or coded('conflict', naming.problem(app, spec) or addresses.refusal)
       or coded('forbidden', unreachable) or coded('conflict', publish.conflict(round, app, spec) or ui.login_refusal(round, app, spec))
-      or coded('limit', door_problem(round, spec)) or coded('conflict', ambiguity or separation)
+      or coded('limit', door_problem(round, spec)) or coded('conflict', ambiguity or separation or lacks_port)
       or coded('no-place', no_place or durability.refusal(round, app, spec) or failover.refusal(round, spec) or one_off_problem(round, app, spec)
         or pause_problem(round, app, spec, displaced) or disk_problem(round, bytes, result.warnings))
     if next(displaced) and not result.refusal then

@@ -186,9 +186,9 @@ export const programKeys = {
   reaches: key({
     type: values.oneOrMore(values.reach),
     default: [],
-    inheritedBy: 'jobs',
+    inheritedBy: 'all',
     description:
-      'The processes of other apps (`APP/PROCESS`) and the private IPv4 networks that it may connect to. A new entry [needs a right](team.md#connections).',
+      'The [processes of other apps](lithos-apps.md#isolation), as `APP/PROCESS` or `APP/PROCESS:PORT`, and the private IPv4 networks that it may connect to. A new entry [needs a right](team.md#connections).',
     example: '[billing/api, 10.0.3.0/24]',
   }),
   place: {

@@ -197,11 +197,12 @@ export function routesText(all: readonly ReleaseRoute[]): string | readonly stri
   return all.length === 0 ? 'none' : all.map(routeText);
 }
 
-export const reach = scalar('APP/PROCESS, or an IPv4 network such as 10.0.3.0/24', (value) => {
+export const reach = scalar('APP/PROCESS, APP/PROCESS:PORT, or an IPv4 network such as 10.0.3.0/24', (value) => {
   const [first = '', second, ...more] = value.split('/');
   if (more.length > 0) return null;
   if (isIPv4(first)) return /^(?:[12]?\d|3[0-2])$/.test(second ?? '32') ? `${first}/${second ?? 32}` : null;
-  return appNamePattern.test(first) && plainNamePattern.test(second ?? '') ? value : null;
+  const [, process = '', port = '1'] = /^(.*?)(?::([1-9]\d*))?$/.exec(second ?? '') ?? [];
+  return appNamePattern.test(first) && plainNamePattern.test(process) && Number(port) <= 65_535 ? value : null;
 });
 
 export const processAccess = matching(/^[a-z\d][a-z\d-]*(?::ro)?$/, 'the name of a process, perhaps with :ro');

@@ -85,7 +85,7 @@ jobs: {j: {run: server, at: "@daily"}}`);
       expect(configOf(program).environ.get('A')).toBe('b');
       expect(configOf(program).volumes.has('/data')).toBe(true);
     }
-    expect(content.processes.other).toMatchObject({ reaches: [], check: 'auto' });
+    expect(content.processes.other).toMatchObject({ reaches: ['a/b'], check: 'auto' });
   });
 
   it.each([
