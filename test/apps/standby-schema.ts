@@ -1,5 +1,6 @@
 // The part of state-schema.ts about the pairs of sites.
 
+import type { Branch, Lineage } from '../../src/apps/model/lineage.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type {
   BaseSnapshot,
@@ -11,7 +12,7 @@ import type {
   StandbyState,
   SwitchState,
 } from '../../src/apps/model/standby.ts';
-import type { Fork, Gap } from '../../src/apps/model/volume-state.ts';
+import type { Fork, Gap, MissedCopy } from '../../src/apps/model/volume-state.ts';
 import { reason } from './cause-schema.ts';
 import { list, number, oneOf, optional, record, table, text } from './strict-schema.ts';
 
@@ -24,6 +25,14 @@ export const forkRecord = record<Fork>(fork);
 export const formerHosts = {
   formers: optional(table(oneOf('move', 'diverged', 'replayed'))),
   forks: optional(table(forkRecord)),
+  missed_copies: optional(
+    table(
+      record<MissedCopy>({
+        ...{ ...fork, until: number, generation: number },
+        lineage: optional(record<Lineage>({ number, branches: list(record<Branch>({ id: text, from: number })) })),
+      }),
+    ),
+  ),
 };
 
 const bases = table(record<BaseSnapshot>({ ...identity, snapshot: text, up_to: number, at: number }));

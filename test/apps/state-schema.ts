@@ -3,7 +3,7 @@
 
 import type { UpdateStep } from '../../src/apps/model/api.ts';
 import type { EndedRun, JobState, QueuedRun, RunOrigin } from '../../src/apps/model/job-state.ts';
-import type { Branch, Lineage } from '../../src/apps/model/lineage.ts';
+import type { Branch } from '../../src/apps/model/lineage.ts';
 import type { Mark } from '../../src/apps/model/mark.ts';
 import type { Silence } from '../../src/apps/model/presence.ts';
 import type {
@@ -37,7 +37,7 @@ import type {
   UpdateState,
 } from '../../src/apps/model/state.ts';
 import type { OrderedHost, Removal, VolumeOrder } from '../../src/apps/model/volume-orders.ts';
-import type { BackupStop, MissedCopy, MoveState, VolumeState } from '../../src/apps/model/volume-state.ts';
+import type { BackupStop, MoveState, VolumeState } from '../../src/apps/model/volume-state.ts';
 import type { RefusalCode } from '../../src/base/codes.ts';
 import { reason } from './cause-schema.ts';
 import { adjustment, autoscale, balance, feedback, regression, size } from './scaling-schema.ts';
@@ -469,14 +469,6 @@ const volume = record<VolumeState>({
   ),
   ...formerHosts,
   gap: optional(forkRecord),
-  missed_copies: optional(
-    table(
-      record<MissedCopy>({
-        ...{ snapshot: text, at: number, up_to: optional(number), until: number, generation: number },
-        lineage: optional(record<Lineage>({ number, branches: list(record<Branch>({ id: text, from: number })) })),
-      }),
-    ),
-  ),
   first_files: optional(
     record<At<VolumeState, 'first_files'>>({ process: text, id: text, image: text, update: number, served: flag }),
   ),

@@ -97,7 +97,7 @@ export interface StandbyState extends PairState {
   readonly seen?: SeenProgress;
 }
 
-export interface LeftVolume extends Pick<VolumeState, 'id' | 'formers' | 'forks'> {
+export interface LeftVolume extends Pick<VolumeState, 'id' | 'formers' | 'forks' | 'missed_copies'> {
   /** Set if its holder was out of reach. A copy in this site may then be all that has the last writes. */
   readonly gap?: Gap;
   /** The id of the host whose folder is a recovered backup that no program has used. */

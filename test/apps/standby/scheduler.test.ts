@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { standbyChanges, standbyDoubts } from '../../../src/apps/deployment/standby.ts';
 import { forecast } from '../../../src/apps/forecast/forecast.ts';
 import type { RouterRole } from '../../../src/apps/model/sites.ts';
+import { missedCopies } from '../../../src/apps/storage/replication/left-copies.ts';
 import { exits } from '../../../src/client/exits.ts';
 import { switchSite } from '../../../src/features/sites/command/switch.ts';
 import { answering } from '../../cli/answering.ts';
@@ -208,6 +209,29 @@ describe('a switch', () => {
     await stopped(pair);
     await pair.tick(pair.fra, { action: 'site-switch', site: 'fra' });
     expect(await pair.settle()).toBe(pair.fra);
+  });
+
+  it('keeps waiting for a lost copy that may have later writes, there and back', async () => {
+    const pair = await start();
+    const { fra, ams } = pair;
+    const { id, generation, host } = fra.app!.identities!.data!;
+    const [lost, { id: lostId = '' }] = Object.entries(fra.state.hosts).find(([name]) => name !== host)!;
+    fra.switchOff(lost);
+    fra.elect(host);
+    await pair.pass(1);
+    const missed = { [lost]: { snapshot: 'none', at: 20, until: 20, generation } };
+    Object.assign(fra.app!.identities!.data!, { missed_copies: missed });
+    await pair.tick(fra, toAms);
+    expect(await pair.settle()).toBe(ams);
+
+    const copy = { id: 's', atMs: 10, volume: { id, generation }, holds: ['copy 10'], marks: [] };
+    const returned = { ...fra.state, hosts: { [lost]: { id: lostId, address: '' } } };
+    expect(missedCopies(returned, lostId, { 'shop/data': { snapshots: [copy] } } as never)).toMatchObject([
+      { snapshot: 's' },
+    ]);
+    await pair.tick(ams, { action: 'site-switch', site: 'fra' });
+    expect(await pair.settle()).toBe(fra);
+    expect(fra.app?.identities?.data?.missed_copies).toEqual(missed);
   });
 
   it('ends at once in a standby whose active site is stopped or lost', async () => {

@@ -140,7 +140,7 @@ end
 ---@param is_taken boolean
 ---@return LeftVolume
 local function left_of(round, identity, base, is_taken)
-  local left = { id = identity.id, formers = func.copy(identity.formers), forks = func.copy(identity.forks) }
+  local left = { id = identity.id, formers = func.copy(identity.formers), forks = func.copy(identity.forks), missed_copies = identity.missed_copies }
   stored.note_former(left, identity.host_id, is_taken and 'diverged' or 'move')
   if not (is_taken and identity.host_id) then return left end
   local fork = base and { snapshot = base.snapshot, at = base.at, up_to = base.up_to } or { snapshot = 'none', at = round.now }

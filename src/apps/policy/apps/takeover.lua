@@ -32,7 +32,9 @@ function takeover.activate(round, app, picks, start)
     -- The other site may have had later generations than this copy.
     identity.generation = math.max(identity.generation, pick.generation + 1, (before.volumes[name] or pick).generation + 1)
     local left = (before.left or {})[name]
-    if left and left.id == identity.id then identity.formers, identity.forks = left.formers, left.forks end
+    if left and left.id == identity.id then
+      identity.formers, identity.forks, identity.missed_copies = left.formers, left.forks, left.missed_copies
+    end
     bases[name] = { id = pick.id, generation = pick.generation, snapshot = pick.snapshot, up_to = pick.up_to, at = round.now }
   end
   app.standby = { site = before.site, pair = before.pair, routers = before.routers, role = 'active', epoch = start.epoch, cause = start.cause,

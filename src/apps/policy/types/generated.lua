@@ -892,6 +892,8 @@
 ---@field formers? table<string, 'diverged'|'move'|'replayed'>
 --- For those of `formers` that were out of reach when the volume continued without them.
 ---@field forks? table<string, Fork>
+--- By name: the hosts whose copy did not answer when the volume continued without its folder.
+---@field missed_copies? table<string, MissedCopy>
 
 ---@class Lineage
 --- Counts the snapshots of the generation. A reset repeats numbers, but on another branch.

@@ -76,10 +76,16 @@ function isMissed(copy: Snapshot, gap: MissedCopy): boolean {
   return !isAncestor && isInGap({ ...copy, marks: [] }, gap);
 }
 
+/** A site that has become the standby still waits for these hosts. */
+function missedOf(state: AppsState | null, volume: string): Readonly<Record<string, MissedCopy>> {
+  const [app = '', name = ''] = volume.split('/');
+  return (identityAt(state, volume) ?? ownEntry(ownEntry(state?.apps, app)?.standby?.left, name))?.missed_copies ?? {};
+}
+
 /** Those that the volumes of one app have continued without while this host did not answer. */
 export function missedCopies(state: AppsState | null, hostId: string, kept: Kept): readonly LeftCopy[] {
   const copies = Object.entries(kept).flatMap(([volume, { snapshots }]) =>
-    Object.entries(identityAt(state, volume)?.missed_copies ?? {})
+    Object.entries(missedOf(state, volume))
       .filter(([host]) => ownEntry(state?.hosts, host)?.id === hostId)
       .flatMap(([, gap]) =>
         snapshots.flatMap((copy) => replicasOf([copy]).map(({ at }) => ({ volume, gap, copy, at }))),
