@@ -52,10 +52,10 @@ function targetOfLink(base: string, path: string): readonly string[] {
   return target.startsWith('/..') ? [] : [target];
 }
 
-/** The keys of verwalter.yaml; `_` and `-` are the same. Empty if there is none or it cannot be read. */
-export function agentOptions(base: string, file = agentConfigFile): Readonly<Record<string, unknown>> {
+/** The keys of verwalter.yaml, or of its `saved` text; `_` and `-` are the same. Empty if there is none or it cannot be read. */
+export function agentOptions(base: string, saved?: string): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = parse(readTextFile(join(base, file)));
+    const value: unknown = parse(saved ?? readTextFile(join(base, agentConfigFile)));
     if (!isObject(value)) return {};
     return Object.fromEntries(Object.entries(value).map(([key, each]) => [key.replaceAll('_', '-'), each]));
   } catch {

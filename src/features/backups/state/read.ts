@@ -19,7 +19,7 @@ import { groupBy } from '../../../base/group-by.ts';
 import { isSubvolume } from '../../../lithos/volumes/pool.ts';
 import { certificatesFolder } from './certificates.ts';
 import { decrypting, isEncrypted } from './cipher.ts';
-import type { Names } from './host.ts';
+import { agentConfigFile, type Names } from './host.ts';
 import { type Entry, isBelow, type Manifest, manifestName, readManifest } from './manifest.ts';
 
 const maxManifestBytes = 256 * 1024 * 1024;
@@ -62,9 +62,15 @@ async function eachFile(file: string, passphrase: string | null, take: Take): Pr
   return times;
 }
 
+export interface CheckedBackup extends Manifest {
+  /** The content of verwalter.yaml. Empty if the backup has none. */
+  readonly agentConfig: Buffer;
+}
+
 /** Reads the whole backup and compares it with its manifest. Throws an Error that says what is wrong. */
-export async function checkBackup(file: string, passphrase: string | null): Promise<Manifest> {
+export async function checkBackup(file: string, passphrase: string | null): Promise<CheckedBackup> {
   const sums = new Map<string, string>();
+  const config: Buffer[] = [];
   const found: { text: string | null } = { text: null };
   try {
     // Only the tag at the end verifies the passphrase, so check it before unpacking anything.
@@ -75,7 +81,10 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
     await eachFile(file, passphrase, async (name, content) => {
       if (name !== manifestName) {
         const hash = createHash('sha256');
-        for await (const chunk of content) hash.update(chunk as Buffer);
+        for await (const chunk of content) {
+          hash.update(chunk as Buffer);
+          if (`/${name}` === agentConfigFile) config.push(chunk as Buffer);
+        }
         sums.set(`/${name}`, hash.digest('hex'));
         return;
       }
@@ -96,7 +105,7 @@ export async function checkBackup(file: string, passphrase: string | null): Prom
     }
     if (sums.size !== files.filter(({ sameAs }) => sameAs === undefined).length)
       throw new Error('it has files that its manifest does not list');
-    return manifest;
+    return { ...manifest, agentConfig: Buffer.concat(config) };
   } catch (error) {
     throw new Error(`${file} cannot be restored: ${(error as Error).message}`);
   }

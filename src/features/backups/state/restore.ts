@@ -39,8 +39,8 @@ export interface RestoreOptions {
   /** Files and folders to restore; empty: all. */
   readonly only: readonly string[];
   readonly services: Services;
-  /** May change the restored options of the agent before they replace the present ones. */
-  readonly adaptConfig?: (file: string) => Promise<void>;
+  /** The text that verwalter.yaml gets instead of the saved one. */
+  readonly agentConfig?: string | undefined;
   readonly nowMs: number;
 }
 
@@ -118,7 +118,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<Restored> 
       return target === undefined ? null : target.restored + path.slice(target.path.length);
     };
     const config = unpacked(agentConfigFile);
-    if (config !== null && isThere(config)) await options.adaptConfig?.(config);
+    if (config !== null && options.agentConfig !== undefined)
+      writeFileSync(config, options.agentConfig, { flush: true });
     const stale = staleContainers(base, places);
     // The agent writes no volume. After the loss of a host, the cluster may need it for a majority.
     isStopped = places.some(({ to }) => !isBelow(to, volumesDirOf(base)));

@@ -1,10 +1,9 @@
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { utcText } from '../../../../base/time-text.ts';
-import { checkedAddress } from '../../../../cli/host/setup/own-place.ts';
 import { nameOf } from '../../../../cli/program/noun.ts';
 import { attempt, exits } from '../../../../client/exits.ts';
-import { agentConfigFile, agentOptions, hostnameOf, isMachineOf, isOtherMember } from '../../state/host.ts';
+import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from '../../state/host.ts';
 import { isBelow, type Manifest } from '../../state/manifest.ts';
 import type { Plan, Skipped } from '../../state/plan.ts';
 import { checkBackup, needsPassphrase } from '../../state/read.ts';
@@ -13,7 +12,7 @@ import { hostServices, noServices } from '../../state/services.ts';
 import { isThere } from '../../state/swap.ts';
 import { usualVolumesDir } from '../../state/volumes.ts';
 import { askPassphrase } from './passphrase.ts';
-import { adaptAddress } from './restored-address.ts';
+import { withOwnAddress } from './restored-address.ts';
 
 interface Options {
   readonly only: readonly string[];
@@ -50,7 +49,6 @@ export function restoreCommand(): Command {
 
 async function restore(file: string, { only, plan: check, force, root, address }: Options): Promise<number> {
   const base = resolve(root);
-  const given = checkedAddress(address);
   const passphrase = (await needsPassphrase(file)) ? await askPassphrase(`Passphrase of ${file}: `, false) : null;
   const manifest = await checkBackup(file, passphrase);
   const plan = planFor(base, manifest, only);
@@ -59,6 +57,8 @@ async function restore(file: string, { only, plan: check, force, root, address }
   for (const { to } of plan.places) say(`${isThere(resolve(base, `.${to}`)) ? 'replaces' : 'creates '}  ${to}`);
   for (const skipped of plan.skipped) say(skippedText(skipped));
   const isTakeover = only.length === 0 && !force && isOtherMember(base, manifest);
+  const moved = base === '/' && !isTakeover ? await withOwnAddress(manifest, plan, address) : null;
+  if (moved !== null) say(moved.note);
   if (check) {
     for (const line of [...(isTakeover ? [takeoverText(file, manifest)] : []), ...volumesInUse(base, plan.places)])
       say(`refuses   ${line}`);
@@ -66,11 +66,7 @@ async function restore(file: string, { only, plan: check, force, root, address }
   }
   if (isTakeover) throw new Error(`nothing was restored: ${takeoverText(file, manifest)}`);
   const services = base === '/' ? hostServices() : noServices;
-  const notes: string[] = [];
-  const adaptConfig = async (config: string): Promise<void> => {
-    const note = base === '/' ? await adaptAddress(config, given, isMachineOf(base, manifest)) : null;
-    if (note !== null) notes.push(note);
-  };
+  const agentConfig = moved?.text;
   const restored = await restoreBackup({
     file,
     passphrase,
@@ -78,10 +74,10 @@ async function restore(file: string, { only, plan: check, force, root, address }
     base,
     only,
     services,
-    adaptConfig,
+    agentConfig,
     nowMs: Date.now(),
   });
-  for (const line of [...doneText(restored, plan, manifest, base), ...notes]) say(line);
+  for (const line of doneText(restored, plan, manifest, base)) say(line);
   if (restored.failed.length > 0) return exits.notFine;
   return plan.skipped.every(({ isOutdated }) => isOutdated) ? exits.fine : exits.partly;
 }
@@ -93,7 +89,7 @@ function skippedText({ path, volume, isOutdated }: Skipped): string {
 
 function takeoverText(file: string, { hostname, volumes }: Manifest): string {
   const forVolumes = `stellwerk hosts restore ${file} --only ${volumes?.dir ?? usualVolumesDir}`;
-  return `this host is a member of a cluster, and would get the address and the configuration of ${hostname}. To restore only the volumes: ${forVolumes}. To replace everything, add --force.`;
+  return `this host is a member of a cluster, and would get the configuration of ${hostname}. To restore only the volumes: ${forVolumes}. To replace everything, add --force.`;
 }
 
 function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: string): readonly string[] {
@@ -114,7 +110,7 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
   ];
   if (isSameMachine || !plan.places.some(({ to }) => isBelow(agentConfigFile, to))) return lines;
   const own = agentOptions(base);
-  const ofOld = ['machine-id', ...(base === '/' ? [] : ['host']), 'hostname', 'name', 'join'].filter(
+  const ofOld = ['machine-id', ...(base === '/' ? [] : ['host']), 'advertise', 'hostname', 'name', 'join'].filter(
     (name) => own[name] !== undefined,
   );
   return [

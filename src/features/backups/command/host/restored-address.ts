@@ -1,13 +1,15 @@
 // Gives the restored options of the agent an address that this machine has.
-import { writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { isLoopback, isWildcard } from '../../../../base/address.ts';
-import { readTextFile } from '../../../../base/text-file.ts';
+import { decodeText } from '../../../../base/decode-text.ts';
 import { withOptions } from '../../../../cli/host/setup/options-text.ts';
-import { findPlacement } from '../../../../cli/host/setup/own-place.ts';
+import { checkedAddress, findPlacement } from '../../../../cli/host/setup/own-place.ts';
 import { type Placement, placementText } from '../../../../cli/host/setup/placement.ts';
 import { hasAddress } from '../../../../lithos/machine/present.ts';
-import { agentOptions } from '../../state/host.ts';
+import { agentConfigFile, agentOptions, isMachineOf } from '../../state/host.ts';
+import { isBelow } from '../../state/manifest.ts';
+import type { Plan } from '../../state/plan.ts';
+import type { CheckedBackup } from '../../state/read.ts';
 
 /** Null: the options name no single address that other hosts can reach. */
 function placementIn({ host, advertise }: Readonly<Record<string, unknown>>): Placement | null {
@@ -15,17 +17,24 @@ function placementIn({ host, advertise }: Readonly<Record<string, unknown>>): Pl
   return { host, advertise: typeof advertise === 'string' ? advertise : null };
 }
 
-/** `given` is the value of --address. Returns the line that announces a change, or null. */
-export async function adaptAddress(
-  file: string,
-  given: string | undefined,
-  isSameMachine: boolean,
-): Promise<string | null> {
-  const [saved, present] = [placementIn(agentOptions('/', file)), placementIn(agentOptions('/'))];
+/** The saved verwalter.yaml with the new address, and the line that announces it. Null: the address stays. */
+export async function withOwnAddress(
+  backup: CheckedBackup,
+  { places }: Plan,
+  address: string | undefined,
+): Promise<{ readonly text: string; readonly note: string } | null> {
+  const given = checkedAddress(address);
+  if (backup.agentConfig.length === 0 || !places.some(({ to }) => isBelow(agentConfigFile, to))) {
+    if (given === undefined) return null;
+    throw new Error(
+      `--address has no effect, because ${agentConfigFile} is not restored. Use: stellwerk setup --address ${given}`,
+    );
+  }
+  const text = decodeText(backup.agentConfig);
+  const [saved, present] = [placementIn(agentOptions('/', text)), placementIn(agentOptions('/'))];
   if (given === undefined && (saved === null || hasAddress(saved.host))) return null;
   // The same machine may lack its address only for the moment.
-  const kept = present !== null && (isSameMachine || hasAddress(present.host)) ? present : null;
+  const kept = present !== null && (isMachineOf('/', backup) || hasAddress(present.host)) ? present : null;
   const placement = await findPlacement(given, kept, null);
-  writeFileSync(file, withOptions(readTextFile(file), { ...placement }), { flush: true });
-  return placementText(placement, given === undefined);
+  return { text: withOptions(text, { ...placement }), note: placementText(placement, given === undefined) };
 }
