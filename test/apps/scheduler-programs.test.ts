@@ -5,6 +5,7 @@ import { endText } from '../../src/apps/host/instance-facts.ts';
 import { hintsFor } from '../../src/apps/model/hints.ts';
 import type { InstanceFacts } from '../../src/apps/model/host-facts.ts';
 import type { Release, ReleaseProcess } from '../../src/apps/model/release.ts';
+import { appView } from '../../src/apps/views/view.ts';
 import { failedEnd } from '../../src/lithos/tree/status.ts';
 import { processOf, releaseOf } from '../support/model-cluster.ts';
 import { ready, Shop, shopWith } from './scheduled.ts';
@@ -152,11 +153,13 @@ describe('the variables about the app', () => {
     expect(update?.steps.at(-1)?.text).toContain(`${scheme}://${domain}`);
   });
 
-  it('have the address of a proxy in front of the routers', async () => {
+  it.each(['off', 'auto'] as const)('have the address of a proxy in front of the routers with tls: %s', async (tls) => {
     const shop = new Shop(1);
-    shop.host('h1').more = { fronted: true, router: 8080, https: 8443 };
-    const update = await shop.deploy(of('a', 'shop.test', { tls: 'off' }));
+    shop.host('h1').more = { fronted: true, acme: true, router: 8080, https: 8443 };
+    const update = await shop.deploy(of('a', 'shop.test', { tls }));
     expect(environOf(shop, 'web')).toMatchObject({ STELLWERK_URL: 'https://shop.test' });
+    const details = { certificates: () => [], httpsPort: 8443, isFronted: true, volumeBytes: () => null, warnings: [] };
+    expect(appView(shop.state, shop.state.apps.shop!, details).urls).toContain('https://shop.test');
     expect(update?.steps.at(-1)?.text).toContain('https://shop.test');
   });
 

@@ -3,7 +3,7 @@ import { type Reach, reachWarnings } from '../../apps/host/reach-view.ts';
 import type { AppView, PlanAnswer } from '../../apps/model/api.ts';
 import { connectionsView, connectionWarnings } from '../../apps/model/connections.ts';
 import { drillText } from '../../apps/model/drill.ts';
-import type { HostSettings } from '../../apps/model/host-settings.ts';
+import { type HostSettings, isFronted } from '../../apps/model/host-settings.ts';
 import { addressHints } from '../../apps/model/moved.ts';
 import { sandboxOf } from '../../apps/model/names.ts';
 import { copiedAccessOf, stageHints } from '../../apps/model/stage-view.ts';
@@ -91,6 +91,7 @@ export function appRoutes(options: AppRoutesOptions): readonly Route[] {
       certificates: options.certificates,
       ...(isAlone && { changes: ({ at }) => options.changesOf(app.name, at) }),
       httpsPort: options.settings()?.router?.https ?? 443,
+      isFronted: isFronted(options.settings()?.router),
       volumeBytes: (host, volume) => notes.get(host)?.volumes[sandboxOf(app.name)]?.[volume] ?? null,
       evidence: { storage, idle, volumes, backups, otherKeys: options.otherKeys?.() },
       warnings: [

@@ -38,6 +38,8 @@ import type { Evidence } from '../storage/model/ways-out.ts';
 export interface AppDetails {
   readonly certificates: (domains: readonly string[]) => readonly CertificateView[];
   readonly httpsPort: number;
+  /** `isFronted` of this host's router. */
+  readonly isFronted?: boolean;
   readonly volumeBytes: (host: string, volume: string) => number | null;
   readonly warnings: readonly (string | (ProblemName & { readonly text: string }))[];
   readonly evidence?: Evidence;
@@ -65,7 +67,8 @@ export function appView(state: AppsState, app: AppState, details: AppDetails): A
         ]);
   const [host, { router: httpPort = 80 } = {}] = Object.entries(state.hosts).find(([, { router }]) => router) ?? [];
   const urls = (host === undefined ? [] : routes).map(({ domain, path }) => {
-    // The login refuses plain HTTP. Without a certificate, a proxy terminates TLS.
+    if (details.isFronted && domain !== null) return `https://${domain}${path === '/' ? '' : path}`;
+    // The login refuses plain HTTP.
     const isSecure =
       (login !== undefined && domain !== null) ||
       certificates.some((each) => each.domain === domain && each.notAfter !== null);

@@ -44,7 +44,7 @@ end
 ---@param https integer | false | nil The port, if the router itself terminates TLS for the domain.
 ---@return string
 function domains.url(round, host, facts, domain, path, https)
-  https = https or facts.fronted and domain ~= domains.all_names and 443
+  https = facts.fronted and domain ~= domains.all_names and 443 or https
   local port = https or round.state.hosts[host].router
   local authority = (domain == domains.all_names and host or domain) .. (port == (https and 443 or 80) and '' or ':' .. port)
   return (https and 'https://' or 'http://') .. domains.address(authority, path)
