@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { appEvents } from '../../src/agent/events/of-apps.ts';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { imageNeeds } from '../../src/apps/host/image-needs.ts';
+import { refusalWarnings } from '../../src/apps/host/notes.ts';
+import { refusalHint } from '../../src/apps/model/connection-hints.ts';
 import { connectionsView, connectionWarnings } from '../../src/apps/model/connections.ts';
 import type { RouterRole } from '../../src/apps/model/sites.ts';
 import { type AppState, storageOf } from '../../src/apps/model/state.ts';
@@ -94,12 +96,26 @@ describe('reaches', () => {
     expect(await team.send('wiki', ['shop/web:53'])).toBeUndefined();
     expect((await team.act({ role: 'wiki', action: 'rollback' })).error).toBeUndefined();
 
+    team.roles = ['blog', 'wiki'];
+    expect(await team.send('blog', ['shop/web:3000'])).toBeUndefined();
+    expect(await team.send('blog', ['shop/web:3000', 'shop/web:8888'])).toContain('may not reach shop/web:8888');
+    expect(await team.send('wiki', ['shop/web:8888'])).toBeUndefined();
+    team.roles = 'all';
+
     await team.decide('shop', 'blog', 'shop/web', false);
     expect(team.reaches('app@shop/web:3000')).toBe(false);
     expect(connectionsView(team.state).connections).toMatchObject([
       { app: 'blog', target: 'shop/web', state: 'revoked' },
       { app: 'wiki', target: 'shop/web', state: 'open' },
     ]);
+  });
+
+  it('is advised for a refused port of a process', async () => {
+    const refused = [{ app: 'blog', process: 'web', target: 'db.cafe:5432', count: 1 }];
+    expect(refusalWarnings((await Team.create()).state, 'blog', [{ volumes: {}, refused }])).toEqual([
+      'web was not allowed to connect to db.cafe:5432 (once). To allow it: reaches: [cafe/db:5432]',
+    ]);
+    expect(refusalHint({ name: 'web' }, 'db.cafe:5432')).toContain('add cafe/db:5432 to reaches');
   });
 
   it('follows the consent of the target, which does not extend to stages or outlast the app', async () => {

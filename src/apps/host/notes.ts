@@ -9,6 +9,7 @@ import { containerNetwork, contains } from '../../lithos/doors/networks.ts';
 import type { TreeClient } from '../../lithos/tree/client.ts';
 import type { TreeStatus, VolumeSizes } from '../../lithos/tree/status.ts';
 import type { Peers } from '../../verwalter/ports.ts';
+import { entryForName } from '../model/connection-hints.ts';
 import { describeKill } from '../model/kill-text.ts';
 import { appOfSandbox, parseInstance } from '../model/names.ts';
 import { type AppsState, appsOf } from '../model/state.ts';
@@ -110,7 +111,7 @@ export function refusalWarnings(state: AppsState, app: string, notes: Iterable<H
   }
   const worst = [...sums.values()].sort((a, b) => b.count - a.count).slice(0, maxWarnings);
   return worst.map(({ process, target, count }) => {
-    const allowed = reachesFor(state, target);
+    const allowed = entryForName(target) ?? reachesFor(state, target);
     const advice = allowed === undefined ? '' : ` To allow it: reaches: [${allowed}]`;
     return `${process} was not allowed to connect to ${target} (${count === 1 ? 'once' : `${count} times`}).${advice}`;
   });

@@ -15,8 +15,17 @@ export interface Client {
   readonly processes?: Readonly<Record<string, HintedProcess>> | undefined;
 }
 
+/** The entry of `reaches` for a refusal at a name such as `api.billing:8080`. Null for an address. */
+export function entryForName(target: string): string | null {
+  const [, process, app, port] = /^([\w-]+)\.([\w-]+):(\d+)$/.exec(target) ?? [];
+  return port === undefined ? null : `${app}/${process}:${port}`;
+}
+
 /** `target` is an entry of `refused` of a cause. */
 export function refusalHint(client: Client, target: string): string | null {
+  const entry = entryForName(target);
+  if (entry !== null)
+    return `The program was not allowed to connect to ${target}. To allow it, add ${entry} to reaches.`;
   // The web UI loads this file, and splitAddr needs a module of Node.js.
   const [, host, digits] = /^\[?([\da-f:.]+?)\]?:(\d+)$/i.exec(target) ?? [];
   const port = Number(digits);

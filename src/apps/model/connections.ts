@@ -44,6 +44,11 @@ export function targetAppOf(target: string): string | null {
   return /^[\d.]+\/\d+$/.test(target) ? null : (/^([a-z\d][a-z\d_-]*)\//.exec(target)?.[1] ?? null);
 }
 
+/** An entry of `reaches` without its port. */
+export function processOfEntry(entry: string): string {
+  return entry.replace(/:\d+$/, '');
+}
+
 export function connectionsView(state: AppsState | null): ConnectionsView {
   const decisions = state?.connections ?? {};
   const view = (app: string, target: string, decided: ConnectionState | undefined, isUsed: boolean): ConnectionView => {
@@ -55,7 +60,7 @@ export function connectionsView(state: AppsState | null): ConnectionsView {
   const all = new Map(made.map(([key, each]) => [key, view(each.app, each.target, each, false)]));
   for (const { name, specs } of appsOf(state)) {
     const programs = Object.values(specs).flatMap((spec) => [...programsOf(spec).values(), spec.shell ?? []].flat());
-    const targets = programs.flatMap(({ reaches }) => reaches).map((entry) => entry.replace(/:\d+$/, ''));
+    const targets = programs.flatMap(({ reaches }) => reaches).map(processOfEntry);
     for (const target of targets.filter((each) => targetAppOf(each) !== name)) {
       const [own, shared] = [name, `${stageOf(name)?.app ?? ''}_`].map((each) => decisions[`${each} ${target}`]);
       const decided = shared && shared.at > (own?.at ?? 0) ? shared : own;

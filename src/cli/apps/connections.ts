@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { Command } from 'commander';
 import { allApps, sendAction } from '../../apps/deployment/cluster/requests.ts';
-import { type ConnectionsView, dataSourceIn, targetAppOf } from '../../apps/model/connections.ts';
+import { type ConnectionsView, dataSourceIn, processOfEntry, targetAppOf } from '../../apps/model/connections.ts';
 import { withNotes } from '../../base/command-notes.ts';
 import { call } from '../../client/call.ts';
 import { exits } from '../../client/exits.ts';
@@ -43,7 +43,7 @@ function deciding(name: 'allow' | 'revoke', description: string): Command {
     new Command(name)
       .description(description)
       .argument('<app>', 'the app that connects; NAME_ stands for all stages of NAME')
-      .argument('<target>', 'APP/PROCESS or a network, as in "reaches"; or data:APP, for "data-from" of stages'),
+      .argument('<target>', 'APP/PROCESS without a port, or a network; or data:APP, for "data-from" of stages'),
   ).action((app: string, target: string, options: RemoteOptions) =>
     onCluster(`connections ${name}`, options, (session) =>
       decide(session, app, isIPv4(target) ? `${target}/32` : target, name === 'allow'),
@@ -103,6 +103,9 @@ export function checkNames(apps: readonly KnownApp[], app: string, target: strin
 }
 
 async function decide(session: Session, app: string, target: string, allowed: boolean): Promise<number> {
+  const process = processOfEntry(target);
+  if (targetAppOf(target) !== null && process !== target)
+    throw new Error(`a decision covers all ports of a process. Write ${process} instead of ${target}`);
   const known = await connectionsOf(session);
   // A mistyped name would leave the connection open.
   const isMeant = (name: string): boolean => name === app || (app.endsWith('_') && name.startsWith(app));

@@ -149,7 +149,7 @@ export interface InstanceNetwork extends SleepReport {
   /** Its name leads to it. */
   readonly isServing: boolean;
   readonly door: 'shut' | 'open' | 'draining';
-  /** The number of refused outgoing connections by `ADDRESS:PORT`. */
+  /** The number of refused outgoing connections by `ADDRESS:PORT`, or by `NAME:PORT` for a process in `reaches`. */
   readonly refused: Readonly<Record<string, number>>;
   /** The TCP ports of its own container to which it has tried to connect while starting, and that it has never opened. */
   readonly closedPorts?: readonly number[];

@@ -27,6 +27,7 @@ import { bootTable } from './boot-table.ts';
 import { isServing, type Lease, portsOf } from './lease.ts';
 import { leaseTable } from './lease-table.ts';
 import { fitContainer } from './mtu.ts';
+import type { HostsEntry } from './names.ts';
 import { type PacketFilter, packetFilter } from './packet-filter.ts';
 import { drainLookMs, programWatch } from './programs.ts';
 import type { Run } from './run.ts';
@@ -241,7 +242,10 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     statusOf(name) {
       const lease = leases.get(name);
       if (lease === undefined) return {};
-      const network = instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address));
+      const refused = filter
+        .refusedOf(lease.address)
+        .map((each) => ({ ...each, asked: named(each.asked, filter.namesOf(name)) }));
+      const network = instanceNetwork(lease, programs.get(name), refused);
       const closedPorts = programs.closedPortsOf(name).slice(0, maxListed);
       return { network: { ...network, ...(closedPorts.length > 0 && { closedPorts }), ...sleep.reportOf(lease) } };
     },
@@ -269,6 +273,12 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
       filter.close();
     },
   };
+}
+
+/** The address of a name is valid only on this host, so a refusal at another port of it is reported by the name. */
+function named(asked: string, entries: readonly HostsEntry[]): string {
+  const entry = entries.find(({ address, ports }) => ports !== undefined && asked.startsWith(`${address}:`));
+  return entry === undefined ? asked : `${entry.names[0]}${asked.slice(entry.address.length)}`;
 }
 
 function instanceNetwork(lease: Lease, run: Run | undefined, refused: readonly Count[]): InstanceNetwork {

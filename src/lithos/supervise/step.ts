@@ -403,7 +403,7 @@ function ended(state: State, name: string, status: KnotStatus | null, nowMs: num
   const lastKill = (instance.oomKillAtMs ?? 0) > end.atMs && { oomKillAtMs: end.atMs };
   const crashes = crashed(instance, end.atMs, failed ? 1 : 0);
   const after = afterEnd(counted, { ...instance, lastEnd: end, ...lastKill, ...crashes }, nowMs);
-  const isStopped = instance.stopSentAtMs !== null && end.signal === sigterm;
+  const isStopped = known.stopSentAtMs !== null && end.signal === sigterm;
   const text = `${name}: ${isStopped ? 'stopped as requested' : describeEnd(end, status)}`;
   const released: readonly Effect[] = instance.holds.length === 0 ? [] : [{ kind: 'released', paths: instance.holds }];
   return {

@@ -88,6 +88,14 @@ describe('the release of a stage', () => {
     ).toBe(true);
   });
 
+  it('gives its connections to the processes that do not decline them', async () => {
+    const { content } = await staged(
+      shop.replace('processes:', 'processes:\n  mailer: {reaches: []}') + stages,
+      'staging',
+    );
+    expect(content.processes).toMatchObject({ api: { reaches: ['billing_staging/api'] }, mailer: { reaches: [] } });
+  });
+
   it('gets what its own keys ask for', async () => {
     const { content } = await staged(shop + stages, 'staging');
     expect(content.routes).toEqual([

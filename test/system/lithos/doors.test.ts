@@ -301,6 +301,7 @@ describe.skipIf(skipped(obstacle === null, 'doors and jobs', obstacle ?? ''))('s
       expect(ask(api, ...byName.slice(open, open + 2)).toSorted()).toEqual(['db1', 'db2']);
       expect(new Set(ask(api, ...closed))).toEqual(new Set([refused]));
     }
+    await a.instance('blog/api', ({ network }) => network?.refused['db.shop:5432']);
 
     await a.app('blog', { api: { reaches: ['app@shop/db', 'app@shop/db:5432'] } });
     expect([addressOf(api, 'db'), addressOf(api, 'db.shop')]).toEqual([undefined, addressOf(web, 'db')]);

@@ -12,7 +12,7 @@ local most_decisions = 200
 ---@return string?
 local function owner_of(target) return not target:find '^[%d.]+/%d+$' and target:match '^([%l%d][%l%d_-]*)/' or nil end
 
---- Rights and decisions apply to a process with all of its ports.
+--- A decision applies to a process with all of its ports.
 ---@param entry string An entry of `reaches`.
 ---@return string
 local function target_of(entry) return (entry:gsub(':%d+$', '')) end
@@ -28,16 +28,17 @@ local function decision(round, name, target)
   return shared and (not own or shared.at > own.at) and shared or own
 end
 
---- The targets of all programs of the release, and which of their ports it may reach.
+--- The targets of all programs of the release, each with the set of its entries. The target itself stands for all ports.
 ---@param spec Release?
----@return table<string, 'all' | 'some'>
+---@return table<string, table<string, true>>
 local function targets_of(spec)
   local set = {}
   for _, programs in ipairs(spec and { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } or {}) do
     for _, program in pairs(programs) do
       for _, entry in ipairs(program.reaches) do
         local target = target_of(entry)
-        set[target] = entry == target and 'all' or set[target] or 'some'
+        set[target] = set[target] or {}
+        set[target][entry] = true
       end
     end
   end
@@ -63,13 +64,13 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param owner string
----@return table<string, 'all' | 'some'>
+---@return table<string, boolean> By target: whether an entry has all of its ports.
 local function targets_in(round, app, owner)
   local found = {}
   for _, release in ipairs(app.releases) do
     local spec = releases.spec(app, release.number) or release.served and releases.file(round, app.name, release.id) or nil
-    for target, ports in pairs(targets_of(spec)) do
-      if owner_of(target) == owner and found[target] ~= 'all' then found[target] = ports end
+    for target, entries in pairs(targets_of(spec)) do
+      if owner_of(target) == owner then found[target] = found[target] or entries[target] or false end
     end
   end
   return found
@@ -133,14 +134,16 @@ function connections.refusal(round, app, spec, sender, warnings)
   -- An app that `distrust` has stopped keeps those of its last trusted release.
   local way_back = not app.release and releases.find(app, app.previous)
   local existing, problems = targets_of(way_back and releases.file(round, app.name, way_back.id) or releases.spec(app, app.release)), {}
-  for _, target in ipairs(func.keys(targets_of(spec))) do
-    local owner, decided = owner_of(target), decision(round, app.name, target)
+  local targets = targets_of(spec)
+  for _, target in ipairs(func.keys(targets)) do
+    local owner, decided, serving = owner_of(target), decision(round, app.name, target), existing[target] or {}
+    local added = func.filter(func.keys(targets[target]), function(entry) return not (serving[entry] or serving[target]) end)[1]
     local fix, has_ended = fix_for(app.name, target), decided and decided.ended
     local may_add = not sender.roles or sender.roles == 'all' or owner == app.name or owner and has_right(sender, owner)
     if decided and not decided.allowed and not has_ended then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s has revoked that. %s'):format(app.name, target, decided.by, fix)
-    elseif not (decided and decided.allowed or existing[target] or may_add) then
-      problems[#problems + 1] = ('%s may not reach %s (reaches). %s'):format(app.name, target, fix)
+    elseif not (decided and decided.allowed or not added or may_add) then
+      problems[#problems + 1] = ('%s may not reach %s (reaches). %s'):format(app.name, added, fix)
     elseif has_ended and not may_resume(round, target, sender) then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s was removed. %s'):format(app.name, target, owner, fix)
       ended[#ended + 1] = target
@@ -183,11 +186,11 @@ end
 function connections.ambiguity(round, app, spec, warnings)
   local problems, targets = {}, targets_of(spec)
   for _, target in ipairs(func.keys(targets)) do
-    local owner = targets[target] == 'all' and owner_of(target) ~= app.name and round.apps[owner_of(target) or '']
+    local owner = targets[target][target] and owner_of(target) ~= app.name and round.apps[owner_of(target) or '']
     local ports = owner and ports_of(owner, target:match '/(.*)') or {}
     if owner and #ports > 1 then
       local text = '%s listens on the ports %s, and reaches opens all of them. Name each port that %s needs, as in: reaches: [%s:PORT]'
-      local has_served = targets_in(round, app, owner.name)[target] == 'all'
+      local has_served = targets_in(round, app, owner.name)[target]
       table.insert(has_served and warnings or problems, text:format(target, table.concat(ports, ', '), app.name, target))
     end
   end
@@ -252,7 +255,7 @@ function connections.forget(round, app)
   local before, kept = round.state.connections or {}, {}
   for key, each in pairs(before) do
     local caller = round.apps[each.app]
-    local is_obsolete = each.ended and not (caller and targets_in(round, caller, owner_of(each.target) or '')[each.target])
+    local is_obsolete = each.ended and (not caller or targets_in(round, caller, owner_of(each.target) or '')[each.target] == nil)
     local is_target = owner_of(each.target) == app.name or each.target == 'data:' .. app.name
     kept[key] = not (is_obsolete or each.app == app.name or each.allowed and (each.app == app.name .. '_' or is_target)) and each or nil
   end

@@ -49,7 +49,8 @@ function withoutReach(manifest: Manifest): Manifest {
     ...each,
     keys: {
       ...each.keys,
-      reaches: null,
+      // An empty list keeps a program from inheriting the entries of the stage.
+      reaches: each.keys.reaches?.length === 0 ? [] : null,
       ...(each.keys.publish && { publish: null }),
       ...(each.keys.durability && { durability: null }),
     },
