@@ -1,5 +1,5 @@
 // Tells the scheduler what each instance has written. It searches only after their folders have changed.
-import { type FSWatcher, watch } from 'node:fs';
+import { type FSWatcher, lstatSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { scaled } from '../../base/time-scale.ts';
 import type { ContainerStatus } from '../../lithos/tree/status.ts';
@@ -15,6 +15,17 @@ type Table<T> = Readonly<Record<string, T>>;
 const [firstPauseMs, longestPauseMs] = [500, scaled(60_000)];
 /** Each takes a watch of inotify, which all programs of the user share. With more, the search repeats after each pause. */
 const mostFolders = 200;
+/** Per second. More changes of deleted files would keep the agent busy, so they count like others. */
+const mostIgnored = 5_000;
+
+function isDeleted(file: string): boolean {
+  try {
+    return lstatSync(file, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    // The program has replaced its folder.
+    return false;
+  }
+}
 
 /** Follows the upper folder of one instance. */
 class Search {
@@ -76,9 +87,20 @@ class Search {
   #watch(): boolean {
     if (this.#folders.length === 0 || this.#folders.length > mostFolders) return false;
     const plan = (): void => this.#plan();
+    let [second, ignored] = [0, 0];
+    // Each worker of Gunicorn touches a deleted file as its heartbeat. No successor could get such a file.
+    const isIgnored = (file: string): boolean => {
+      const now = Math.floor(performance.now() / 1000);
+      [second, ignored] = [now, now === second ? ignored + 1 : 0];
+      return ignored < mostIgnored && isDeleted(file);
+    };
     try {
-      for (const path of this.#folders)
-        this.#watchers.push(watch(join(this.#upper, path), { persistent: false }, plan).on('error', plan));
+      for (const folder of this.#folders.map((path) => join(this.#upper, path))) {
+        const watcher = watch(folder, { persistent: false }, (event, name) => {
+          if (event !== 'change' || name === null || !isIgnored(join(folder, name))) plan();
+        });
+        this.#watchers.push(watcher.on('error', plan));
+      }
       return true;
     } catch {
       // The program has deleted the folder, or the host allows no more watches.
