@@ -31,7 +31,17 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
       throw new Error(
         `${volume} was reset to an earlier disk, so its later backups lack writes that the one of ${utcText(left.atMs)} has. To take that one, add --backup ${left.id}. To take the newest, add --backup ${own[0]?.id}`,
       );
-    if (own.length > 0) return withoutSuperseded(own.filter((each) => each.volume?.id === own[0]?.volume?.id));
+    const [newest] = own;
+    if (newest !== undefined) {
+      const series = own.filter((each) => each.volume?.id === newest.volume?.id);
+      const former = own.find((each) => each.volume && each.volume.id !== newest.volume?.id);
+      // A deployment after an accidental removal creates an empty volume, which is saved at once.
+      if (former !== undefined && isWithinPeriod(series.at(-1)?.atMs ?? 0, newest.atMs, wishes.everyMs))
+        throw new Error(
+          `${volume} was created anew, so its newest backup lacks the data that the one of ${utcText(former.atMs)} has. To take that one, add --backup ${former.id}. To take the newest, add --backup ${newest.id}`,
+        );
+      return withoutSuperseded(series);
+    }
     const until = at === undefined ? '' : ` up to ${utcText(at)}`;
     const other = all.find((each) => each.subject === volume && each.atMs <= (at ?? each.atMs));
     const way = other

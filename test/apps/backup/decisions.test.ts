@@ -273,6 +273,18 @@ describe('a restore', () => {
     expect(() => choose(all, { backup: all[4]?.id })).toThrow('wiki/log has no backup from the moment');
   });
 
+  it('does not take the first backups of a volume that was created again for those of the removed one', () => {
+    const [removed, first, later] = [backup(0), backup(day, { id: 'new' }), backup(3 * day, { id: 'new' })];
+    const taken = (all: readonly Backup[], wishes = {}) =>
+      chooseBackups(all.map(viewOf), ['wiki/data'], { cluster: 'ours', everyMs: day, ...wishes }).backups.get(
+        'wiki/data',
+      )?.id;
+    expect(() => taken([first, removed])).toThrow(
+      `add --backup ${removed.id}. To take the newest, add --backup ${first.id}`,
+    );
+    expect([taken([first, removed], { at: 1 }), taken([later, first, removed])]).toEqual([removed.id, later.id]);
+  });
+
   it('goes back by about one period for a set, and no further', () => {
     const all = [backup(0), log(0), backup(day)];
     expect(choose(all, { everyMs: day })).toEqual([0, 0, expect.stringContaining('newer')]);
