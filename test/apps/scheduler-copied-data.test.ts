@@ -111,6 +111,23 @@ describe('a stage with the data of a public app', () => {
     expect(cluster.options()).toEqual(closed);
   });
 
+  it('asks before login: off opens it', async () => {
+    const doubtsOf = async (cluster: Copies, more: Partial<Release>) => {
+      const [plan] = await cluster.round({
+        role: stage,
+        action: 'plan',
+        release: releaseOf('next', { app: stage, routes: [{ path: '/', process: 'web' }], ...more }),
+      });
+      return (plan as { doubts?: string[] }).doubts;
+    };
+    const cluster = await Copies.create();
+    expect(await doubtsOf(cluster, {})).toBeUndefined();
+    expect(await doubtsOf(cluster, { isPublic: true })).toEqual([expect.stringContaining('shows it to everybody')]);
+    await cluster.send(stage, { isPublic: true });
+    expect(await doubtsOf(cluster, { isPublic: true })).toBeUndefined();
+    expect(await doubtsOf(await Copies.create({ basicAuth: { anna } }), { isPublic: true })).toBeUndefined();
+  });
+
   it('opens with login: off, and not by a rollback to that', async () => {
     const cluster = await Copies.create();
     await cluster.send(stage, { isPublic: true });

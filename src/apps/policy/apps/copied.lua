@@ -24,20 +24,20 @@ local function record_of(app) return app.copied and not app.copied.dormant and a
 
 --- The restrictions of the stage, and the reason for them.
 ---@param round Round
----@param app AppState
+---@param opened true? `opened` of the stage.
 ---@param record CopiedData
 ---@param spec Release
 ---@param own RouterOptions
 ---@return RouterOptions
 ---@return CopiedAccess
-local function decide(round, app, record, spec, own)
+local function decide(round, opened, record, spec, own)
   ---@type RouterOptions
   local least = {}
   for _, each in pairs(record.sources) do least = both(least, each) end
   -- An outdated branch may still have a user or a password that the source has dropped.
   local result = both(least, { basicAuth = not least.basicAuth and own.basicAuth or nil, allow = own.allow, login = own.login, loginExempt = own.loginExempt })
   if is_restricted(result) then return result, is_restricted(least) and 'source' or 'own' end
-  if app.opened and spec.isPublic then return {}, 'public' end
+  if opened and spec.isPublic then return {}, 'public' end
   if record.password then return { basicAuth = { [constants.stage_user] = record.password } }, 'password' end
   if (round.state.ui or {}).domain and spec.tls ~= 'off' then return { login = 'team', loginExempt = own.loginExempt }, 'login' end
   return { basicAuth = {} }, 'closed'
@@ -52,7 +52,7 @@ end
 function copied.options(round, app, spec, own)
   local record = record_of(app)
   if not record then return own end
-  return restrictions.replaced(own, (decide(round, app, record, spec, own or {})))
+  return restrictions.replaced(own, (decide(round, app.opened, record, spec, own or {})))
 end
 
 --- Follows the sources. One that is removed leaves its last restrictions.
@@ -69,7 +69,7 @@ function copied.follow(round, app)
     end
   end
   local spec = domains.specs_of(app)[1]
-  record.access = spec and select(2, decide(round, app, record, spec, spec.router or {}))
+  record.access = spec and select(2, decide(round, app.opened, record, spec, spec.router or {}))
   record.dormant = app.wipe
 end
 
@@ -95,14 +95,31 @@ function copied.refusal(round, app)
   return behind and { code = 'busy', error = text:format(behind, app.name), retry = true } or nil
 end
 
---- Call it when the stage has accepted a new release. A release that only repeats the serving one, as that for a secret
---- does after a rollback, opens nothing.
+--- A release that only repeats the serving one, as that for a secret does after a rollback, opens nothing.
 ---@param app AppState
 ---@param spec Release
-function copied.note_release(app, spec)
+---@return true?
+local function is_opened_by(app, spec)
   ---@type Release?
   local serving = releases.held(app)
-  app.opened = spec.isPublic and (app.opened or not (serving and serving.isPublic)) or nil
+  return spec.isPublic and (app.opened or not (serving and serving.isPublic)) or nil
+end
+
+--- Call it when the stage has accepted a new release.
+---@param app AppState
+---@param spec Release
+function copied.note_release(app, spec) app.opened = is_opened_by(app, spec) end
+
+--- A doubt if the release would open a stage that has been restricted for its data, or nil.
+---@param round Round
+---@param app AppState
+---@param spec Release
+---@return string?
+function copied.doubt(round, app, spec)
+  local record = releases.held(app) and record_of(app)
+  if not record or record.access == 'public' then return nil end
+  local text = '%s has copied data, and "login: off" shows it to everybody.'
+  return select(2, decide(round, is_opened_by(app, spec), record, spec, spec.router or {})) == 'public' and text:format(app.name) or nil
 end
 
 --- For the actions that put files into a volume. These may be the ones that were removed with the stage.

@@ -1,5 +1,6 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
 local connections = require 'stellwerk/apps/connections'
+local copied = require 'stellwerk/apps/copied'
 local constants = require 'stellwerk/apps/constants'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
@@ -197,6 +198,7 @@ function plan.of(round, app, spec, bytes, sender)
     for _, text in ipairs(addresses.warnings) do table.insert(result.warnings, text) end
     local doubts = written.doubts(app, spec)
     doubts[#doubts + 1] = restrictions.doubt(app, spec)
+    doubts[#doubts + 1] = copied.doubt(round, app, spec)
     for _, text in ipairs(addresses.doubts or {}) do doubts[#doubts + 1] = text end
     result.doubts = doubts[1] and doubts
     result.takes = next(addresses.takes) and addresses.takes or nil
