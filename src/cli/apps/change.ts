@@ -15,6 +15,7 @@ import { hasSettled, isAmong, isStuck, oldInstances, unstopped } from '../../app
 import { runsAlone } from '../../apps/model/release.ts';
 import { removalLoss } from '../../apps/storage/model/removal-loss.ts';
 import { placesOf } from '../../apps/storage/model/writers.ts';
+import { ask } from '../../client/call.ts';
 import { clockOf } from '../../client/clock.ts';
 import { exits } from '../../client/exits.ts';
 import { poll } from '../../client/poll.ts';
@@ -159,6 +160,8 @@ export async function remove(
   const kept = volumes ? [] : all.filter(({ host }) => host !== null);
   const hosts = ((await knownState(cluster)) ?? state)?.hosts ?? {};
   const running = placesOf(state?.apps[app]).filter((host) => mayRun(hosts[host]));
+  const stored = await ask(cluster, 'GET /v1/apps/:app/secrets', { params: { app } });
+  const hasSecrets = stored.ok && Object.keys(stored.value.secrets).length > 0;
   print(
     { app, removed: true, kept, ...(running.length > 0 && { mayRunOn: running }) },
     `${app} is removed${volumes ? ', with its volumes' : ''}.`,
@@ -166,6 +169,9 @@ export async function remove(
       (host) => `  It may still run on ${host}, because only the agent there or the end of a lease stops it.`,
     ),
     ...kept.map(({ name, host }) => `  The volume "${name}" stays on ${host}.`),
+    ...(hasSecrets
+      ? [`  Its secrets stay, and the next app with this name gets them. See:  stellwerk secrets list ${app}`]
+      : []),
     ...(lost.some(({ isKept }) => isKept)
       ? [`For a week, you can fetch its written files:  stellwerk apps files ${app}`]
       : []),

@@ -183,7 +183,7 @@ export function removeCommand(): Command {
   });
   return withNotes(command, {
     text: [
-      'Without --volumes, the next app with this name gets the volumes. --volumes also works after the removal. The stages of an app stay until they are removed themselves.',
+      'Without --volumes, the next app with this name gets the volumes. It always gets the secrets, because a restored backup may need them. --volumes also works after the removal. The stages of an app stay until they are removed themselves.',
     ],
     exitStatus: exitStatus(
       'the app is removed',

@@ -152,4 +152,20 @@ describe.skipIf(skipped(obstacle === null, 'written files', obstacle ?? ''))('wr
     await project('v5', { Volumes: { '/data': {} } }, '', 'changed');
     expect(await exits(1, 'deploy')).toMatch(/changes \/data\/seed.*image-volumes: false/);
   });
+
+  step('are to be added to a volume that has other files, and not imported', async () => {
+    await project('v6');
+    await exits(0, 'deploy --yes');
+    await inside('echo sunday > /data/new.sqlite');
+    await reported('hasData');
+    await project('v7', { Volumes: { '/data': {} } });
+    expect(await exits(1, 'deploy')).toMatch(/"web-data" already has other files.*exec diary\/web -- tar -xkC \/data /);
+  });
+
+  step('leave the secrets after the removal of their app, which says so', async () => {
+    expect(await exits(0, 'apps remove diary --volumes --yes')).toContain('stellwerk secrets list diary');
+    expect(await exits(0, 'secrets list diary')).toContain('KEY');
+    await exits(0, 'secrets remove diary KEY');
+    expect(await exits(0, 'secrets list diary')).not.toContain('KEY');
+  });
 });

@@ -39,7 +39,14 @@ export async function discardedFiles(candidate: Candidate): Promise<Findings> {
   // The advice to add a volume would be wrong for a release that adds one.
   const addsVolume = ({ process }: WrittenData): boolean =>
     (release.processes[process]?.volumes.length ?? 0) > (old?.processes[process]?.volumes.length ?? 0);
-  const named = lost.map((each) => (addsVolume(each) ? { ...each, isKept: false } : each));
+  const existing = lost.some(addsVolume) ? (await keptVolumes(cluster, app)).volumes : [];
+  const filledFor = ({ process }: WrittenData): string | undefined =>
+    release.processes[process]?.volumes.find(
+      (name) => existing.includes(name) && !old?.processes[process]?.volumes.includes(name),
+    );
+  const named = lost.map((each) =>
+    addsVolume(each) ? { ...each, isKept: false, filledVolume: filledFor(each) } : each,
+  );
   const action = kind === 'rollback' ? 'The rollback' : 'This release';
   return findings('doubt', 'files-discarded', lossWarnings(app, named, action));
 }

@@ -19,8 +19,13 @@ export async function writtenOf(
   return { instances: [], silent: {}, ...(reply.ok && reply.value) };
 }
 
+interface Lost extends WrittenData {
+  /** The release gives the process this volume, which exists already. */
+  readonly filledVolume?: string | undefined;
+}
+
 /** A new volume takes over the written files. One over code would hide later releases. */
-function keepingText(app: string, { name, folders, isKept }: WrittenData): string {
+function keepingText(app: string, { name, process, folders, isKept, filledVolume }: Lost): string {
   const [first, ...others] = folders;
   if (first === undefined) return 'To keep it, wait until that host is back.';
   const path = /^[\w./@+-]+$/.test(first.path) ? first.path : null;
@@ -29,6 +34,10 @@ function keepingText(app: string, { name, folders, isKept }: WrittenData): strin
     return `To keep it, ${which} and deploy. The process then has only one instance, whose files move into the volume.`;
   }
   const save = `stellwerk exec ${app}/${name} -- tar -cC ${path ?? 'FOLDER'} . > ${name}.tar`;
+  if (filledVolume !== undefined) {
+    const add = `stellwerk exec ${app}/${process} -- tar -xkC ${path ?? 'FOLDER'} < ${name}.tar`;
+    return `The volume "${filledVolume}" already has other files, which an import would replace. To have both, run "${save}" now, and "${add}" afterwards.`;
+  }
   const isOneVolume = path !== null && first.isForData && others.length === 0;
   const place = isOneVolume ? 'give the folder a volume' : 'make the program use a volume';
   return `To keep it, save ${others.length === 0 ? 'it with' : 'each folder as in'} "${save}", ${place}, and see "stellwerk volumes import --help".`;
@@ -60,7 +69,7 @@ export function writtenNotes(
 }
 
 /** `action` is the subject of a sentence, such as "This release". */
-export function lossWarnings(app: string, lost: readonly WrittenData[], action: string): readonly string[] {
+export function lossWarnings(app: string, lost: readonly Lost[], action: string): readonly string[] {
   return lost.map(
     (each) =>
       `${writtenText(each)}. ${action} discards it. ${keepingText(app, each)} If such files are disposable, set "keep-files: false".`,
