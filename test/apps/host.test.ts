@@ -4,7 +4,6 @@ import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { appFindings } from '../../src/agent/problems/apps.ts';
 import { missingImageFindings } from '../../src/agent/problems/images.ts';
-import { treeFindings } from '../../src/agent/problems/tree.ts';
 import { doorTable } from '../../src/apps/host/door-table.ts';
 import { instanceFacts } from '../../src/apps/host/instance-facts.ts';
 import { probe } from '../../src/apps/host/probe.ts';
@@ -90,23 +89,4 @@ it('lists the image of a serving release as a problem while no available host ha
   expect(findings({ h1: ['/apps/shop/b'], h2: ['/apps/wiki/a'] })).toMatchObject([
     { kind: 'image-missing', message: 'shop r1 needs an image that no available host has.' },
   ]);
-});
-
-it('reports a process config with such an image only as a missing image', async () => {
-  const { state } = await shopWith(releaseOf('a'));
-  const problem = (app: string, key: string) => ({
-    file: `/etc/lithos/processes/app@${app}.yaml`,
-    line: 1,
-    column: 1,
-    key,
-    message: '',
-  });
-  const problems = [problem('shop', 'web-r1.image'), problem('shop', 'web-r1.door'), problem('wiki', 'web-r1.image')];
-  const findings = treeFindings({
-    ...{ version: '', nowMs: 0, verwalter: { roles: [] } as never },
-    tree: { kind: 'answers', version: '', containers: [], problems },
-    apps: { host: [], router: [], state },
-    sync: { shares: [], problems: [], ready: { h1: [] } },
-  });
-  expect(findings).toMatchObject(problems.slice(1).map(({ file, key }) => ({ subject: `${file} ${key} 1` })));
 });

@@ -76,6 +76,7 @@ export function remember(
         app,
         page: pageOf({ ...finding, host, app }),
         since: firstMs,
+        ...(spellMs > firstMs && { returnedAt: spellMs }),
         output: finding.output ?? [],
         advice: finding.advice,
         ...(finding.remedies && { remedies: finding.remedies }),

@@ -1,16 +1,15 @@
 import { basename } from 'node:path';
-import { sandboxOf } from '../../apps/model/names.ts';
+import { appOfSandbox } from '../../apps/model/names.ts';
 import { type ConfigProblem, formatProblem } from '../../config/problem.ts';
-import { missingImageFindings } from './images.ts';
 import { instanceFindings } from './instances.ts';
 import { killFindings } from './kills.ts';
 import { declared } from './kinds/all.ts';
 import type { NodeFacts } from './model/facts.ts';
 import type { Finding } from './model/problem.ts';
 
-type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps' | 'sync'>;
+type Facts = Pick<NodeFacts, 'tree' | 'version' | 'nowMs' | 'verwalter' | 'apps'>;
 
-export function treeFindings({ tree, version, nowMs, verwalter, apps, sync }: Facts): readonly Finding[] {
+export function treeFindings({ tree, version, nowMs, verwalter, apps }: Facts): readonly Finding[] {
   const held = apps?.held ?? null;
   const roleOf = (sandbox: string | null | undefined): string | null =>
     verwalter.roles.find(({ sandboxes }) => sandboxes.some((each) => each === sandbox))?.role ?? null;
@@ -25,7 +24,7 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps, sync }: Fa
           ...each,
           role: roleOf(each.sandbox),
         })),
-        ...withoutMissingImages(tree.problems, { apps, sync }).map(
+        ...tree.problems.filter(isCorrectable).map(
           (problem): Finding => ({
             ...declared('config-refused'),
             subject: `${problem.file} ${problem.key} ${problem.line}`,
@@ -40,14 +39,9 @@ export function treeFindings({ tree, version, nowMs, verwalter, apps, sync }: Fa
   }
 }
 
-/** `image-missing` reports these with the right advice. The scheduler writes the file, so nobody can correct it. */
-function withoutMissingImages(
-  problems: readonly ConfigProblem[],
-  facts: Pick<Facts, 'apps' | 'sync'>,
-): readonly ConfigProblem[] {
-  if (problems.length === 0) return problems;
-  const files = new Set(missingImageFindings(facts).map(({ app }) => `${sandboxOf(app ?? '')}.yaml`));
-  return problems.filter(({ file, key }) => !(key.endsWith('.image') && files.has(basename(file))));
+/** The scheduler writes the file of an app. The problems of that app report a missing image, with the right advice. */
+function isCorrectable({ file, key }: ConfigProblem): boolean {
+  return !key.endsWith('.image') || appOfSandbox(basename(file, '.yaml')) === null;
 }
 
 function treeSilent(reason: string): Finding {

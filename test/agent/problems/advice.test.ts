@@ -77,7 +77,10 @@ const samples: { readonly [Kind in KindWithDetails]: readonly DetailsOf<typeof p
   'scheduler-error': [{ step: 'load' }],
   'scheduler-note': [{ list: 'errors' }],
   'app-stopped': [app],
-  'app-degraded': [{ ...app, ready: 0 }],
+  'app-degraded': [
+    { ...app, ready: 0 },
+    { ...app, ready: 0, hung: 'shop/web' },
+  ],
   'app-regression': [app],
   'private-files-served': [app],
   'job-failing': [

@@ -144,6 +144,17 @@ describe('a host', () => {
     ]);
   });
 
+  it('leaves a missing image of an app to the problems of that app', () => {
+    const problems = [
+      ['app@shop', 'web.image'],
+      ['app@shop', 'web.door'],
+      ['own', 'web.image'],
+    ].map(([sandbox, key = '']) => ({ file: `/processes/${sandbox}.yaml`, line: 1, column: 1, key, message: 'bad' }));
+    expect(ofNode({ tree: { kind: 'answers', version: '0.2.0', containers: [], problems } })).toMatchObject(
+      problems.slice(1).map(({ file, key }) => ({ file, message: expect.stringContaining(key) })),
+    );
+  });
+
   it('reports refused config files and a tree of another version', () => {
     const problem = { file: '/etc/lithos/processes/a.yaml', line: 3, column: 1, key: 'web', message: 'no image' };
     const tree = { kind: 'answers', version: '0.1.0', containers: [], problems: [problem] } as const;

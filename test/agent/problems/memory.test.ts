@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type Memory, remember } from '../../../src/agent/problems/memory.ts';
 import { type Finding, type Problem, readProblems, sortProblems } from '../../../src/agent/problems/model/problem.ts';
+import { problemLines } from '../../../src/cli/cluster/status/text.ts';
 import { noAnswers, silentAgents } from '../../../src/features/alerts/agent/silent-agents.ts';
 
 const fault: Finding = { kind: 'disk-full', severity: 'warning', subject: '/', message: 'full', advice: 'delete' };
@@ -25,6 +26,13 @@ describe('the memory of problems', () => {
       [2_000_000, true],
     ] as const;
     expect(shown(times)).toEqual([1_000, 1_000, null, 1_000, 2_000_000]);
+  });
+
+  it('tells how long a fault has lasted since its return', () => {
+    const first = remember(new Map(), [fault], { hostname: 'n1', nowMs: 1_000 });
+    const [again] = remember(first.memory, [fault], { hostname: 'n1', nowMs: 300_000 }).problems;
+    expect(problemLines(first.problems[0]!, 1_000)[1]).not.toContain('first at');
+    expect(problemLines(again!, 305_000)[1]).toMatch(/\(5 s\); first at /);
   });
 
   it('does not date a problem from an earlier episode that was too short to be one', () => {

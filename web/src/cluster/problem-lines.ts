@@ -25,7 +25,7 @@ export function problemLines<T extends Reported>(all: readonly T[]): readonly Pr
       label,
       subject: namesText(subjects),
       affected: namesText(apps.filter((app) => !subjects.includes(app))),
-      since: Math.min(...problems.map(({ since }) => since)),
+      since: Math.min(...problems.map(({ since, returnedAt = since }) => returnedAt)),
       problems,
     };
   });

@@ -5,7 +5,7 @@ import { problemLabels } from './problem-labels.ts';
 
 /** What problems and alerts have in common. */
 export type Reported = Pick<Problem, 'kind' | 'severity' | 'message' | 'host' | 'since'> &
-  Partial<Pick<Problem, 'app' | 'instance' | 'role' | 'symptoms'>>;
+  Partial<Pick<Problem, 'app' | 'instance' | 'role' | 'symptoms' | 'returnedAt'>>;
 
 const maxLabelLength = 60;
 

@@ -50,14 +50,15 @@ export function Problems({ problems, overview, now, opensFirst = false }: Props)
 }
 
 function Details({ problem, overview, now }: { problem: Problem; overview: Overview; now: number }) {
-  const { since, output, advice, silencedUntil, symptoms = [] } = problem;
+  const { since, returnedAt = since, output, advice, silencedUntil, symptoms = [] } = problem;
   const { path, params } = placeOf(location);
   const pages = pagesOf(problem, overview, hostHref).filter(({ href }) => href !== `${path}?${params}`);
   return (
     <>
       {output.length > 0 && <ScrolledText>{visibleText(output.join('\n'))}</ScrolledText>}
       <p class="muted">
-        For {formatAge(since, now)}
+        For {formatAge(returnedAt, now)}
+        {returnedAt !== since && `, first ${formatAge(since, now)} ago`}
         {silencedUntil !== undefined && ', silenced'}. {advice}
       </p>
       <p class="links">

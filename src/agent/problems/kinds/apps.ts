@@ -49,13 +49,16 @@ export const appKinds = {
     remedies: rollBack,
     manual: 'no release of an app serves, because its last one depends on a [stolen key](team.md#a-stolen-key)',
   }),
-  'app-degraded': kind<Placed & { readonly ready: number }>({
+  'app-degraded': kind<Placed & { readonly ready: number; readonly hung?: string | undefined }>({
     severity: 'warning',
     afterMs,
     except: { applies: ({ ready }) => ready === 0, severity: 'error', manual: 'if no instance is ready' },
     page: 'app',
     causes: { appFailureRank: 6 },
-    advice: seeApp,
+    advice: (about) =>
+      about.hung === undefined
+        ? seeApp(about)
+        : advice`See ${stellwerk('logs', about.app)}. If the program hangs: ${stellwerk('restart', about.hung)}`,
     remedies: undrain,
     manual: 'a process of an [app](deploy.md) lacks ready instances',
   }),

@@ -25,6 +25,8 @@ export interface Problem {
   readonly page: string | null;
   /** Milliseconds since the epoch. */
   readonly since: number;
+  /** When it last came back. A problem that returns within 10 minutes is the same one, and keeps `since`. */
+  readonly returnedAt?: number;
   /** The last lines that the failing program printed. */
   readonly output: readonly string[];
   /** What to do. */
@@ -99,6 +101,7 @@ const reported = v.object({
   app: textOrNull,
   page: orNull(v.custom<string>(isPage)),
   since: v.number(),
+  returnedAt: v.exactOptional(v.number()),
   output: texts,
   advice: v.fallback(v.string(), ''),
   remedies: v.exactOptional(validItems(remedySchema)),

@@ -70,13 +70,25 @@ function summary(overview: Overview, drained: Drained): readonly string[] {
 const indent = ' '.repeat(10);
 
 export function problemLines(problem: Problem, now: number): readonly string[] {
-  const { severity, message, host, since, output, advice, silencedUntil, nextStartAt, symptoms } = problem;
+  const {
+    severity,
+    message,
+    host,
+    since,
+    returnedAt = since,
+    output,
+    advice,
+    silencedUntil,
+    nextStartAt,
+    symptoms,
+  } = problem;
   const next = nextStartAt === undefined ? '' : `; next start in ${roughDuration(nextStartAt - now)}`;
+  const earlier = returnedAt === since ? '' : `; first at ${timeText(since)}`;
   const [first = '', ...more] = message.split('\n');
   return [
     `${severity.padEnd(indent.length)}${host === null ? '' : `${host}: `}${first}`,
     ...more.map((line) => indent + line),
-    `${indent}since ${timeText(since)} (${roughDuration(now - since)})${next}`,
+    `${indent}since ${timeText(returnedAt)} (${roughDuration(now - returnedAt)})${earlier}${next}`,
     ...symptomLines(problem, symptoms).map((line) => indent + line),
     ...(silencedUntil === undefined ? [] : [`${indent}silenced until ${timeText(silencedUntil)}`]),
     ...output.map((line) => `${indent}| ${line}`),
