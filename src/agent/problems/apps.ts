@@ -120,7 +120,7 @@ function ofApp(app: AppState, evidence: Evidence): readonly Finding[] {
       unplaced ?? Object.fromEntries(instances.flatMap(({ host, detail }) => (detail ? [[host, detail]] : [])));
     const message = `${subject} has ${ready} of ${wanted} instances ready. ${reasonsText(reasons)}`.trimEnd();
     const drained = hostsWithObstacle(app.processes[name] ?? {}, 'drained');
-    const hasHung = instances.some((each) => each.was_ready && !(each.ready || each.failing || each.lost));
+    const hasHung = instances.some(({ failing, lost }) => failing && !lost);
     const degraded = declared('app-degraded', { app: app.name, ready, drained, hung: hasHung ? subject : undefined });
     return [{ ...common, ...degraded, subject, message, lostHosts: lostHostsOf(app, name) }];
   });

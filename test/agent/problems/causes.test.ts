@@ -205,6 +205,13 @@ describe('an app', () => {
     expect(ofLeader({ jobs, since: nowMs + 1 })).toEqual([]);
   });
 
+  it('advises a restart for an instance that has begun to fail its check', () => {
+    const instances = { a: { process: 'web', release: 2, host: 'n1', ready: true, failing: 1 } };
+    expect(ofLeader({ instances, processes: { web: { release: 2, wanted: 1 } } })).toMatchObject([
+      { advice: expect.stringContaining('If the program hangs: stellwerk restart shop/web') },
+    ]);
+  });
+
   it('names the lost hosts that it misses', () => {
     const instances = { a: { process: 'web', release: 2, host: 'n3', lost: 1 } };
     const processes = {
