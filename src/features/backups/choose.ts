@@ -35,10 +35,12 @@ export function chooseBackups(all: readonly BackupView[], volumes: readonly stri
     if (newest !== undefined) {
       const series = own.filter((each) => each.volume?.id === newest.volume?.id);
       const former = own.find((each) => each.volume && each.volume.id !== newest.volume?.id);
+      // With only --backup, a database would lose the commits in its saved log.
+      const withLog = former?.logUntilMs !== undefined && at === undefined ? ' --at now' : '';
       // A deployment after an accidental removal creates an empty volume, which is saved at once.
       if (former !== undefined && isWithinPeriod(series.at(-1)?.atMs ?? 0, newest.atMs, wishes.everyMs))
         throw new Error(
-          `${volume} was created anew, so its newest backup lacks the data that the one of ${utcText(former.atMs)} has. To take that one, add --backup ${former.id}. To take the newest, add --backup ${newest.id}`,
+          `${volume} was created anew, so its newest backup lacks the data that the one of ${utcText(former.atMs)} has. To take that one, add --backup ${former.id}${withLog}. To take the newest, add --backup ${newest.id}`,
         );
       return withoutSuperseded(series);
     }

@@ -282,6 +282,8 @@ describe('a restore', () => {
     expect(() => taken([first, removed])).toThrow(
       `add --backup ${removed.id}. To take the newest, add --backup ${first.id}`,
     );
+    const logged = [viewOf(first), { ...viewOf(removed), logUntilMs: hour }];
+    expect(() => chooseBackups(logged, ['wiki/data'], { cluster: 'ours' })).toThrow(`--backup ${removed.id} --at now.`);
     expect([taken([first, removed], { at: 1 }), taken([later, first, removed])]).toEqual([removed.id, later.id]);
   });
 
