@@ -242,10 +242,7 @@ export function doorNetwork(options: DoorNetworkOptions): DoorNetwork {
     statusOf(name) {
       const lease = leases.get(name);
       if (lease === undefined) return {};
-      const refused = filter
-        .refusedOf(lease.address)
-        .map((each) => ({ ...each, asked: named(each.asked, filter.namesOf(name)) }));
-      const network = instanceNetwork(lease, programs.get(name), refused);
+      const network = instanceNetwork(lease, programs.get(name), filter.refusedOf(lease.address), filter.namesOf(name));
       const closedPorts = programs.closedPortsOf(name).slice(0, maxListed);
       return { network: { ...network, ...(closedPorts.length > 0 && { closedPorts }), ...sleep.reportOf(lease) } };
     },
@@ -281,7 +278,12 @@ function named(asked: string, entries: readonly HostsEntry[]): string {
   return entry === undefined ? asked : `${entry.names[0]}${asked.slice(entry.address.length)}`;
 }
 
-function instanceNetwork(lease: Lease, run: Run | undefined, refused: readonly Count[]): InstanceNetwork {
+function instanceNetwork(
+  lease: Lease,
+  run: Run | undefined,
+  refused: readonly Count[],
+  names: readonly HostsEntry[],
+): InstanceNetwork {
   const listens = new Set(run?.listening.map(({ local }) => joinAddr(local.host, local.port)));
   return {
     address: lease.address,
@@ -290,6 +292,8 @@ function instanceNetwork(lease: Lease, run: Run | undefined, refused: readonly C
     ports: portsOf(lease),
     isServing: isServing(lease),
     door: lease.drainUntilMs !== null ? 'draining' : lease.isOpen ? 'open' : 'shut',
-    refused: Object.fromEntries(refused.slice(0, maxListed).map(({ asked, packets }) => [asked, packets])),
+    refused: Object.fromEntries(
+      refused.slice(0, maxListed).map(({ asked, packets }) => [named(asked, names), packets]),
+    ),
   };
 }

@@ -372,6 +372,13 @@ function isolationChains(
   ];
 }
 
+function enterName(address: string, ports: HostsEntry['ports']): readonly Rule[] {
+  if (ports === undefined) return [[asked(address), goto('enter')]];
+  return ports.flatMap((port) =>
+    [tcp, udp].map((protocol) => [asked(address), protocol, askedPort(port), goto('enter')]),
+  );
+}
+
 /** `doors` and `names` have the ports of the doors and the addresses of the names that the container may use. */
 function permissions(
   { sandbox, wish }: Pick<Lease, 'sandbox' | 'wish'>,
@@ -380,11 +387,7 @@ function permissions(
 ): readonly Rule[] {
   return [
     ...doors.map((port) => [asked(gatewayNetwork), tcp, askedPort(port), goto('enter')]),
-    ...names.flatMap(([address, ports]) =>
-      (ports?.flatMap((port) => [tcp, udp].map((protocol) => [protocol, askedPort(port)])) ?? [[]]).map(
-        (match): Rule => [asked(address), ...match, goto('enter')],
-      ),
-    ),
+    ...names.flatMap(([address, ports]) => enterName(address, ports)),
     [asked(containerNetwork), { kind: 'asked', within: routerNetwork, not: true }, gotoSiblings(sandbox)],
     ...(wish.isOffline ? [[goto('refuse')]] : []),
     ...wish.hostPorts.flatMap((range) =>
