@@ -30,9 +30,10 @@ end
 
 --- The targets of all programs of the release, each with the set of its entries. The target itself stands for all ports.
 ---@param spec Release?
+---@param set? table<string, table<string, true>> Those of other releases, to which it adds.
 ---@return table<string, table<string, true>>
-local function targets_of(spec)
-  local set = {}
+local function targets_of(spec, set)
+  set = set or {}
   for _, programs in ipairs(spec and { spec.processes, spec.jobs, { prepare = spec.prepare, shell = spec.shell } } or {}) do
     for _, program in pairs(programs) do
       for _, entry in ipairs(program.reaches) do
@@ -64,16 +65,16 @@ end
 ---@param round Round
 ---@param app AppState
 ---@param owner string
----@return table<string, boolean> By target: whether an entry has all of its ports.
+---@return table<string, table<string, true>> As from `targets_of`.
 local function targets_in(round, app, owner)
   local found = {}
   for _, release in ipairs(app.releases) do
     local spec = releases.spec(app, release.number) or release.served and releases.file(round, app.name, release.id) or nil
-    for target, entries in pairs(targets_of(spec)) do
-      if owner_of(target) == owner then found[target] = found[target] or entries[target] or false end
-    end
+    targets_of(spec, found)
   end
-  return found
+  local own = {}
+  for target, entries in pairs(found) do own[target] = owner_of(target) == owner and entries or nil end
+  return own
 end
 
 ---@param sender Sender
@@ -142,7 +143,7 @@ function connections.refusal(round, app, spec, sender, warnings)
     local may_add = not sender.roles or sender.roles == 'all' or owner == app.name or owner and has_right(sender, owner)
     if decided and not decided.allowed and not has_ended then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s has revoked that. %s'):format(app.name, target, decided.by, fix)
-    elseif not (decided and decided.allowed or not added or may_add) then
+    elseif added and not (decided and decided.allowed or may_add) then
       problems[#problems + 1] = ('%s may not reach %s (reaches). %s'):format(app.name, added, fix)
     elseif has_ended and not may_resume(round, target, sender) then
       warnings[#warnings + 1] = ('%s cannot reach %s, because %s was removed. %s'):format(app.name, target, owner, fix)
@@ -190,7 +191,7 @@ function connections.ambiguity(round, app, spec, warnings)
     local ports = owner and ports_of(owner, target:match '/(.*)') or {}
     if owner and #ports > 1 then
       local text = '%s listens on the ports %s, and reaches opens all of them. Name each port that %s needs, as in: reaches: [%s:PORT]'
-      local has_served = targets_in(round, app, owner.name)[target]
+      local has_served = (targets_in(round, app, owner.name)[target] or {})[target]
       table.insert(has_served and warnings or problems, text:format(target, table.concat(ports, ', '), app.name, target))
     end
   end
@@ -255,7 +256,7 @@ function connections.forget(round, app)
   local before, kept = round.state.connections or {}, {}
   for key, each in pairs(before) do
     local caller = round.apps[each.app]
-    local is_obsolete = each.ended and (not caller or targets_in(round, caller, owner_of(each.target) or '')[each.target] == nil)
+    local is_obsolete = each.ended and not (caller and targets_in(round, caller, owner_of(each.target) or '')[each.target])
     local is_target = owner_of(each.target) == app.name or each.target == 'data:' .. app.name
     kept[key] = not (is_obsolete or each.app == app.name or each.allowed and (each.app == app.name .. '_' or is_target)) and each or nil
   end

@@ -1,7 +1,7 @@
 --- Decides whether the cluster accepts a release, and predicts its placement. It changes no state.
 local connections = require 'stellwerk/apps/connections'
-local copied = require 'stellwerk/apps/copied'
 local constants = require 'stellwerk/apps/constants'
+local copied = require 'stellwerk/apps/copied'
 local domains = require 'stellwerk/apps/domains'
 local doors = require 'stellwerk/apps/doors'
 local durability = require 'stellwerk/apps/durability'
