@@ -2,8 +2,10 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { isWildcard } from '../../../base/address.ts';
 import { lastingAddresses, systemAddresses } from '../../../cluster/own-addresses.ts';
 import { plainIp } from '../../../cluster/wire/ips.ts';
+import { hasAddress } from '../../../lithos/machine/present.ts';
 import { candidates } from './addresses.ts';
 import { askAddress } from './ask.ts';
 import { addressProblem, choosePlacement, type JoinPath, type Placement } from './placement.ts';
@@ -20,6 +22,11 @@ export function checkedAddress(text: string | undefined): string | undefined {
   if (problem === null) return address;
   const usable = candidates(lastingAddresses()).map(({ ip }) => ip);
   throw new Error(`--address ${text}: ${problem}. The addresses of this host: ${usable.join(', ')}`);
+}
+
+/** Whether the option `host` of the agent is a single address that this machine lacks. */
+export function lacksAddress(host: string): boolean {
+  return isIP(host) !== 0 && !isWildcard(host) && !hasAddress(host);
 }
 
 /** Decides where the agent listens, and asks the user if several addresses are possible. */

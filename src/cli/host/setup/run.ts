@@ -1,5 +1,4 @@
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Joining } from '../../../agent/invitations/exchange.ts';
@@ -19,7 +18,6 @@ import { exits } from '../../../client/exits.ts';
 import { systemAddresses } from '../../../cluster/own-addresses.ts';
 import { readKeys, readMachineId } from '../../../features/access/identity.ts';
 import type { Answer } from '../../../http/endpoint.ts';
-import { hasAddress } from '../../../lithos/machine/present.ts';
 import { appFindings, treeFaults } from '../doctor/apps.ts';
 import { tunnelObstacle } from '../doctor/tunnel.ts';
 import { candidates } from './addresses.ts';
@@ -33,7 +31,7 @@ import { callBackProblem, type Joined, joinedBy } from './join-path.ts';
 import { type ClusterState, nextSteps, portsText, remoteVariable } from './next-steps.ts';
 import { noLeaderText } from './no-leader.ts';
 import { withOptions } from './options-text.ts';
-import { checkedAddress, findPlacement } from './own-place.ts';
+import { checkedAddress, findPlacement, lacksAddress } from './own-place.ts';
 import { type Placement, placementText } from './placement.ts';
 import { checkPoolChoices, type PoolChoices } from './pool.ts';
 import { reach, requestWelcome } from './reach.ts';
@@ -84,8 +82,7 @@ export async function runSetup({
   const needsConsent = named !== undefined && !isMember && given.tunnel !== false;
   if (needsConsent) requireTunnel(tunnelObstacle(stellwerk('setup', '--join', named)));
   const copy = await examineCopy(config, { given: as, address, join: named }, say);
-  const hasMoved =
-    isIP(config.options.host) !== 0 && !isWildcard(config.options.host) && !hasAddress(config.options.host);
+  const hasMoved = lacksAddress(config.options.host);
   if (hasMoved && copy === null && address === undefined) throw new Error(movedText(config.options.host));
   if (copy !== null) {
     giveIdentity(copy, config, say);

@@ -4,7 +4,7 @@ import { utcText } from '../../../../base/time-text.ts';
 import { nameOf } from '../../../../cli/program/noun.ts';
 import { attempt, exits } from '../../../../client/exits.ts';
 import { agentConfigFile, agentOptions, hostnameOf, isOtherMember } from '../../state/host.ts';
-import { isBelow, type Manifest } from '../../state/manifest.ts';
+import type { Manifest } from '../../state/manifest.ts';
 import type { Plan, Skipped } from '../../state/plan.ts';
 import { checkBackup, needsPassphrase } from '../../state/read.ts';
 import { planFor, type Restored, restoreBackup, volumesInUse } from '../../state/restore.ts';
@@ -12,7 +12,7 @@ import { hostServices, noServices } from '../../state/services.ts';
 import { isThere } from '../../state/swap.ts';
 import { usualVolumesDir } from '../../state/volumes.ts';
 import { askPassphrase } from './passphrase.ts';
-import { withOwnAddress } from './restored-address.ts';
+import { replacesAgentConfig, withOwnAddress } from './restored-address.ts';
 
 interface Options {
   readonly only: readonly string[];
@@ -108,7 +108,7 @@ function doneText(restored: Restored, plan: Plan, manifest: Manifest, base: stri
         `If "stellwerk status ${app}" shows a process that waits for its volume, run: stellwerk volumes move ${app}/PROCESS ${hostnameOf(base)}`,
     ),
   ];
-  if (isSameMachine || !plan.places.some(({ to }) => isBelow(agentConfigFile, to))) return lines;
+  if (isSameMachine || !replacesAgentConfig(plan)) return lines;
   const own = agentOptions(base);
   const ofOld = ['machine-id', ...(base === '/' ? [] : ['host']), 'advertise', 'hostname', 'name', 'join'].filter(
     (name) => own[name] !== undefined,
